@@ -92,7 +92,7 @@ PUBLIC = {
                     "echo.h", "tags.h", "aborted.h", "fetched.h", "list_offsets.h", "one_way.h",
                     "repair_archive.h", "set_aside.h", "mirror.h", "fetch_session.h",
                     "cluster_time.h", "diagnosis.h", "link_state.h", "refusal.h", "shard_append.h",
-                    "share_state.h", "vendor.h", "versions.h"],
+                    "share_finished.h", "share_state.h", "vendor.h", "versions.h"],
     "raft": "raft.h",
     "metadata": "*",
     "lib/store": "store.h log/aside.h fs/cause.h fs/deferred.h journal/journal_reader.h "

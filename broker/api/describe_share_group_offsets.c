@@ -6,6 +6,7 @@
 #include "broker/coordinator/share_ask.h"
 #include "broker/link/peers.h"
 #include "proto/kafka/list_offsets.h"
+#include "proto/kafka/share_finished.h"
 
 #define ASKED(what) struct wire_describe_share_group_offsets_request_groups##what
 #define TOLD(what) struct wire_describe_share_group_offsets_response_groups##what
@@ -160,6 +161,7 @@ static void on_summary(struct share_ask *ask, enum err e, const struct share_sta
     if (e == ERR_NONE) {
         p->told->start_offset = state->start_offset;
         p->told->leader_epoch = state->leader_epoch;
+        p->told->finished = share_finished_of(state, &p->description->req->arena);
         p->complete_count = state->complete_count;
     } else if (e != ERR_UNKNOWN_TOPIC_OR_PARTITION) {
         /* Kafka reports no offset and no error here, which looks like a group without state. */
@@ -174,6 +176,7 @@ static void describe_topic(struct description *d, struct slice group, const ASKE
 {
     struct broker *broker = d->broker;
     struct arena *arena = &d->req->arena;
+    const struct wire_describe_share_group_offsets_request *request = d->req->body;
     const struct metadata_topic *topic = metadata_topic_by_name(broker->image, asked->topic_name);
     told->topic_name = arena_dup(arena, asked->topic_name);
     told->topic_id = topic == NULL ? (struct uuid){0} : topic->id;
@@ -191,6 +194,7 @@ static void describe_topic(struct description *d, struct slice group, const ASKE
         *p = (struct described){.description = d,
                                 .ask = {.call = SHARE_CALL_SUMMARY,
                                         .key = {group, topic->id, index},
+                                        .state.wants_ranges = request->wants_finished,
                                         .done = on_summary},
                                 .topic = told->topic_name,
                                 .told = &told->partitions[i]};

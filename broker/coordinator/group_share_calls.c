@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "broker/clock.h"
 #include "broker/coordinator/share_ask.h"
+#include "proto/kafka/share_finished.h"
 
 struct running_call {
     struct list node;
@@ -60,13 +61,16 @@ void group_share_calls_start(struct list *running, struct shard_host *host,
     list_add_tail(running, &r->node);
     for (size_t i = 0; i < count; i++) {
         const struct group_share_partition *p = &call->partitions[i];
+        struct share_state state = share_finished_state(p->start_offset, p->finished, &r->arena);
+        state.state_epoch = call->state_epoch;
         r->call.partitions[i] = *p;
-        r->parts[i] = (struct partition_call){
-            .ask = {.call = call->call,
-                    .key = {r->call.group, p->topic_id, p->partition},
-                    .state = {.state_epoch = call->state_epoch, .start_offset = p->start_offset},
-                    .done = on_done},
-            .whole = r};
+        r->call.partitions[i].finished = SLICE_NULL;
+        r->parts[i] =
+            (struct partition_call){.ask = {.call = call->call,
+                                            .key = {r->call.group, p->topic_id, p->partition},
+                                            .state = state,
+                                            .done = on_done},
+                                    .whole = r};
         broker_share_ask(host->hosts->broker, &r->parts[i].ask);
     }
 }

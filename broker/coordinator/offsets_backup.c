@@ -94,9 +94,10 @@ static void add_offset(void *arg, const struct group_committed *committed)
     struct offsets_backup *b = arg;
     const struct metadata_topic *topic = metadata_topic_by_name(b->broker->image, committed->topic);
     if (topic != NULL) {
-        remote_offsets_add(&b->list, &(struct remote_group_offset){
-                                         committed->group, topic->id, committed->partition,
-                                         committed->offset, committed->metadata, false});
+        remote_offsets_add(&b->list,
+                           &(struct remote_group_offset){committed->group, topic->id,
+                                                         committed->partition, committed->offset,
+                                                         committed->metadata, .is_share = false});
     }
 }
 
@@ -148,9 +149,11 @@ static void on_shares_read(void *arg, enum err e)
     const struct replica *r = state_log_replica(&b->host->log);
     for (size_t i = 0; i < b->shares.count; i++) {
         const struct share_ask *ask = &b->shares.items[i].ask;
-        remote_offsets_add(&b->list, &(struct remote_group_offset){
-                                         ask->key.group, ask->key.topic_id, ask->key.partition,
-                                         ask->state.start_offset, .is_share = true});
+        struct share_position at = b->shares.items[i].position;
+        remote_offsets_add(
+            &b->list, &(struct remote_group_offset){ask->key.group, ask->key.topic_id,
+                                                    ask->key.partition, at.start_offset,
+                                                    .is_share = true, .finished = at.finished});
     }
     if (e != ERR_NONE && b->last_shares.error == ERR_NONE) {
         log_warn(b->broker->log, "groups", "the backup has older offsets of some share groups",

@@ -75,7 +75,8 @@ static void initialize_shares(struct offsets_restore *r)
     while (remote_offsets_next(&list, &entry)) {
         if (entry.is_share) {
             struct share_key key = {entry.group, entry.topic_id, entry.partition};
-            share_offsets_add(&r->shares, key, entry.offset);
+            share_offsets_add(&r->shares, key,
+                              (struct share_position){entry.offset, entry.finished});
         }
     }
     share_offsets_call(&r->shares, SHARE_CALL_INITIALIZE);

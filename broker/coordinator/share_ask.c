@@ -169,10 +169,8 @@ static bool join_part(struct map *parts, const struct share_ask *ask, struct are
                state->leader_epoch != part->item.state.leader_epoch) {
         return false;
     }
-    if (ask->call == SHARE_CALL_WRITE) {
-        share_state_advance(&part->item.state, state);
-        merge_ranges(part, state, 0);
-    }
+    share_state_advance(&part->item.state, state);
+    merge_ranges(part, state, 0);
     return true;
 }
 
@@ -269,8 +267,7 @@ static const struct outbox_type share_calls = {
 
 void broker_share_ask(struct broker *broker, struct share_ask *ask)
 {
-    ASSERT(ask->call != SHARE_CALL_WRITE ||
-           share_ranges_are_valid(ask->state.ranges, ask->state.ranges_count));
+    ASSERT(share_ranges_are_valid(ask->state.ranges, ask->state.ranges_count));
     ask->asks = broker->share_asks;
     ask->slot = NULL;
     list_add_tail(&ask->asks->open, &ask->open);

@@ -1,4 +1,4 @@
-/* Reads and writes the start offsets of share groups; see share_offsets.h. */
+/* Reads and writes the positions of share groups; see share_offsets.h. */
 #include "broker/coordinator/share_offsets.h"
 
 #include <stdlib.h>
@@ -6,25 +6,28 @@
 #include "base/grow.h"
 #include "broker/share_state/shard.h"
 #include "proto/kafka/messages.h"
+#include "proto/kafka/share_finished.h"
 
-void share_offsets_add(struct share_offsets *offsets, struct share_key key, int64_t start_offset)
+void share_offsets_add(struct share_offsets *offsets, struct share_key key,
+                       struct share_position position)
 {
     ASSERT(offsets->waiting == 0);
     if (!share_key_is_known(offsets->broker->image, key)) {
         return;
     }
     key.group = arena_dup(&offsets->arena, key.group);
-    struct share_state state = {.state_epoch = GROUP_SHARE_FIRST_EPOCH,
-                                .start_offset = start_offset};
+    position.finished = arena_dup(&offsets->arena, position.finished);
     offsets->items = GROW(&offsets->arena, offsets->items, offsets->count);
-    offsets->items[offsets->count++] = (struct share_offset){{.key = key, .state = state}, offsets};
+    offsets->items[offsets->count++] = (struct share_offset){{.key = key}, position, offsets};
 }
 
 static void on_done(struct share_ask *ask, enum err e, const struct share_state *state)
 {
-    struct share_offsets *offsets = container_of(ask, struct share_offset, ask)->owner;
+    struct share_offset *item = container_of(ask, struct share_offset, ask);
+    struct share_offsets *offsets = item->owner;
     if (e == ERR_NONE) {
-        ask->state.start_offset = state->start_offset;
+        item->position =
+            (struct share_position){state->start_offset, share_finished_of(state, &offsets->arena)};
     } else if (e != ERR_FENCED_STATE_EPOCH) { /* state that is newer than ours stays */
         offsets->error = e;
     }
@@ -51,20 +54,26 @@ void share_offsets_call(struct share_offsets *offsets, enum share_call call)
     qsort(offsets->items, offsets->count, sizeof *offsets->items, by_key);
     offsets->waiting = offsets->count;
     for (size_t i = 0; i < offsets->count; i++) {
-        offsets->items[i].ask.call = call;
-        offsets->items[i].ask.done = on_done;
-        broker_share_ask(offsets->broker, &offsets->items[i].ask);
+        struct share_ask *ask = &offsets->items[i].ask;
+        struct share_position at = offsets->items[i].position;
+        ask->call = call;
+        ask->done = on_done;
+        ask->state = call == SHARE_CALL_SUMMARY
+                         ? (struct share_state){.wants_ranges = true}
+                         : share_finished_state(at.start_offset, at.finished, &offsets->arena);
+        ask->state.state_epoch = GROUP_SHARE_FIRST_EPOCH;
+        broker_share_ask(offsets->broker, ask);
     }
 }
 
-int64_t share_offsets_get(const struct share_offsets *offsets, struct share_key key)
+struct share_position share_offsets_get(const struct share_offsets *offsets, struct share_key key)
 {
     struct share_offset wanted = {.ask.key = key};
     const struct share_offset *found =
         offsets->count == 0
             ? NULL
             : bsearch(&wanted, offsets->items, offsets->count, sizeof wanted, by_key);
-    return found == NULL ? 0 : found->ask.state.start_offset;
+    return found == NULL ? (struct share_position){0} : found->position;
 }
 
 size_t share_offsets_records(const struct share_offsets *offsets, size_t at, struct arena *arena,

@@ -1,14 +1,19 @@
-/* The start offsets of a group shard's share groups, for its backup and its restore. They are read
- * from and written to the share coordinators, so that one object has all of a group. Records beyond
- * a start offset are delivered again after a restore. */
+/* The positions of a group shard's share groups, for its backup and its restore. They are read
+ * from and written to the share coordinators, so that one object has all of a group. */
 #ifndef BROKER_COORDINATOR_SHARE_OFFSETS_H
 #define BROKER_COORDINATOR_SHARE_OFFSETS_H
 
 #include "broker/coordinator/share_ask.h"
 #include "broker/group/records.h"
 
+struct share_position {
+    int64_t start_offset;
+    struct slice finished; /* see proto/kafka/share_finished.h */
+};
+
 struct share_offset {
-    struct share_ask ask; /* has the key and the start offset */
+    struct share_ask ask; /* has the key */
+    struct share_position position;
     struct share_offsets *owner;
 };
 
@@ -25,15 +30,16 @@ struct share_offsets {
     enum err error;
 };
 
-/* Copies the key. A partition that the image lacks is left out. */
-void share_offsets_add(struct share_offsets *offsets, struct share_key key, int64_t start_offset);
+/* Copies its arguments. A partition that the image lacks is left out. */
+void share_offsets_add(struct share_offsets *offsets, struct share_key key,
+                       struct share_position position);
 
 /* Sorts the items by key, and reads (SHARE_CALL_SUMMARY) or writes (SHARE_CALL_INITIALIZE) their
- * start offsets. Without items `done` is called at once. */
+ * positions. Without items `done` is called at once. */
 void share_offsets_call(struct share_offsets *offsets, enum share_call call);
 
-/* After a call: the start offset of the key, or 0. A read that fails leaves an offset as it was. */
-int64_t share_offsets_get(const struct share_offsets *offsets, struct share_key key);
+/* After a call: the position of the key, or offset 0. A read that fails leaves it as it was. */
+struct share_position share_offsets_get(const struct share_offsets *offsets, struct share_key key);
 
 /* The records of the group whose items begin at `at`. Returns where the next group begins. */
 size_t share_offsets_records(const struct share_offsets *offsets, size_t at, struct arena *arena,

@@ -110,9 +110,9 @@ static void end_survey(struct mirror_coordinator *c, const struct mirror_now *no
     c->wants_groups |= c->latest->groups.by_id.count > 0;
 }
 
-void mirror_coordinator_judge_promotion(const struct mirror_coordinator *c,
-                                        const struct mirror_view *view,
-                                        struct mirror_problem *why_not)
+/* Notes why a promotion cannot end with that view. */
+static void judge_promotion(const struct mirror_coordinator *c, const struct mirror_view *view,
+                            struct mirror_problem *why_not)
 {
     if (c->latest == NULL) {
         mirror_note(why_not, "the source is being read");
@@ -331,7 +331,8 @@ static void send_group(struct mirror_coordinator *c, const struct mirror_group *
             .partition = o->partition,
             .offset = o->offset,
             .metadata = o->metadata,
-            .is_mirrored = o->is_mirrored};
+            .is_mirrored = o->is_mirrored,
+            .finished = o->finished};
     }
     request->commits = GROW(&round->arena, request->commits, request->commits_count);
     request->commits[request->commits_count++] = group;
@@ -378,9 +379,12 @@ static void commit_checkpoint(struct mirror_coordinator *c)
         }
     }
     struct mirror_problem awaited = {0};
-    mirror_coordinator_judge_promotion(c, round->view, &awaited);
-    bool is_last = round->view->mirror->state == METADATA_MIRROR_PROMOTING &&
-                   round->reached == c->latest && !mirror_has_problem(&awaited);
+    bool may_be_last =
+        round->view->mirror->state == METADATA_MIRROR_PROMOTING && round->reached == c->latest;
+    if (may_be_last) {
+        judge_promotion(c, round->view, &awaited);
+    }
+    bool is_last = may_be_last && !mirror_has_problem(&awaited);
     commit(c, is_last ? WIRE_MIRROR_LAST_CHECKPOINT : WIRE_MIRROR_CHECKPOINT, r);
 }
 
@@ -412,6 +416,17 @@ static void clear_round(struct mirror_round *round)
     *round = (struct mirror_round){0};
 }
 
+static void renew_stop_report(struct mirror_coordinator *c)
+{
+    mirror_stop_report_fini(&c->stop_report);
+    if (c->view != NULL && c->view->mirror->state < METADATA_MIRROR_STOPPING) {
+        mirror_stop_report_make(
+            &(struct mirror_readings){c->view, &c->groups, c->latest, c->checkpoint},
+            &c->stop_report);
+        judge_promotion(c, c->view, &c->stop_report.promotion_awaits);
+    }
+}
+
 static void end_round(struct mirror_coordinator *c)
 {
     struct mirror_view *view = c->round.view;
@@ -434,6 +449,9 @@ static void end_round(struct mirror_coordinator *c)
     c->held_back_by = c->round.problem;
     c->round.view = c->view;
     c->view = view;
+    if (c->round.has_survey || c->round.has_groups) {
+        renew_stop_report(c);
+    }
     clear_round(&c->round);
 }
 
@@ -549,13 +567,15 @@ void mirror_coordinator_restart(struct mirror_coordinator *c)
     c->calls = (struct mirror_calls){0};
     c->held_back_by = (struct mirror_problem){0};
     c->round_due_ms = 0;
+    renew_stop_report(c);
 }
 
 void mirror_coordinator_free(struct mirror_coordinator *c)
 {
+    mirror_view_free(c->view);
+    c->view = NULL;
     mirror_coordinator_restart(c);
     set_survey(c, &c->checkpoint, NULL);
-    mirror_view_free(c->view);
     mirror_groups_fini(&c->groups);
     mem_free(c);
 }

@@ -11,8 +11,7 @@
 #ifndef BROKER_MIRROR_COORDINATOR_H
 #define BROKER_MIRROR_COORDINATOR_H
 
-#include "broker/mirror/survey.h"
-#include "broker/mirror/view.h"
+#include "broker/mirror/stop_report.h"
 
 struct mirror_now {
     const struct metadata_image *image; /* has the mirror in its present version */
@@ -59,8 +58,9 @@ struct mirror_coordinator {
         struct mirror_problem problem; /* so it ends without a commit */
     } round;
 
-    struct mirror_view *view;    /* of the last round */
-    struct mirror_groups groups; /* of the last one that has read them */
+    struct mirror_view *view;              /* of the last round */
+    struct mirror_groups groups;           /* of the last one that has read them */
+    struct mirror_stop_report stop_report; /* of the last one that had something new */
     struct mirror_problem held_back_by;
     int64_t rounds;
     int64_t surveys;
@@ -83,10 +83,5 @@ void mirror_coordinator_take(struct mirror_coordinator *c, const struct mirror_c
 
 /* Reads the source and the groups without waiting for the interval. */
 void mirror_coordinator_hurry(struct mirror_coordinator *c);
-
-/* Why a promotion cannot end with that view. */
-void mirror_coordinator_judge_promotion(const struct mirror_coordinator *c,
-                                        const struct mirror_view *view,
-                                        struct mirror_problem *why_not);
 
 #endif

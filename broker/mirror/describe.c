@@ -200,92 +200,30 @@ static void add_source(const struct mirror_coordinator *c, struct arena *arena, 
             out->lag = -1;
         }
     }
-    at = 0;
-    for (const struct mirror_group *g; (g = map_next(&c->latest->groups.by_id, &at)) != NULL;) {
-        out->groups += g->offsets.count > 0;
-    }
 }
 
-/* Names the group in each topic where the checkpoint lacks its position: the topic is outside of
- * it, or the group has committed here and this coordinator knows no offset of the source's. */
-static void add_reader(const struct mirror_coordinator *c, const struct mirror_group *g,
-                       bool is_contested, struct arena *arena, RESPONSE *out)
-{
-    size_t at = 0;
-    for (const struct mirror_offset *o; (o = map_next(&g->offsets, &at)) != NULL;) {
-        struct wire_mirror_topic key = {.name = o->topic};
-        struct wire_mirror_topic *t =
-            bsearch(&key, out->topics, (size_t)out->topics_count, sizeof key, compare_topics);
-        if (t == NULL) {
-            continue;
-        }
-        bool is_known = t->is_covered &&
-                        (o->is_mirrored || (c->checkpoint != NULL &&
-                                            mirror_groups_get(&c->checkpoint->groups, g->id,
-                                                              o->topic, o->partition) != NULL));
-        if (!is_known && (o->is_mirrored || is_contested || (g->is_share && !t->is_covered)) &&
-            (t->groups_count == 0 || !slice_eq(t->groups[t->groups_count - 1], g->id))) {
-            t->groups = GROW(arena, t->groups, t->groups_count);
-            t->groups[t->groups_count++] = g->id;
-        }
-    }
-}
-
-/* A failover goes on from the offsets that were copied, and else from those of the survey. Without
- * a survey, each group that has such offsets counts as one of the source's. */
-static void add_failover_skips(const struct mirror_coordinator *c,
-                               const struct mirror_survey *survey, struct arena *arena,
-                               RESPONSE *out)
-{
-    const struct mirror_groups *groups = survey != NULL ? &survey->groups : &c->groups;
-    struct slice floors = mirror_checkpoint_group(c->view->mirror, arena);
-    size_t at = 0;
-    for (const struct mirror_group *g; (g = map_next(&groups->by_id, &at)) != NULL;) {
-        struct wire_mirror_skip skip = {.group_id = g->id};
-        size_t i = 0;
-        for (const struct mirror_offset *o; (o = map_next(&g->offsets, &i)) != NULL;) {
-            const struct mirror_offset *ours =
-                mirror_groups_get(&c->groups, g->id, o->topic, o->partition);
-            const struct mirror_offset *floor =
-                mirror_groups_get(&c->groups, floors, o->topic, o->partition);
-            int64_t start = mirror_source_start(c->view, c->latest, floor, o->topic, o->partition);
-            bool is_copied = ours != NULL && ours->is_mirrored;
-            if ((survey != NULL || is_copied) &&
-                mirror_offset_skips(c->view, start, is_copied ? ours : o, &skip)) {
-                out->skips = GROW(arena, out->skips, out->skips_count);
-                out->skips[out->skips_count++] = skip;
-            }
-        }
-    }
-}
-
-/* A failover goes by the checkpoint, which may be old, and a promotion by the source as it is. */
 static void add_stop(const struct mirror_coordinator *c, struct arena *arena, RESPONSE *out)
 {
-    const struct mirror_survey *survey = c->checkpoint != NULL ? c->checkpoint : complete_survey(c);
-    const struct mirror_survey *newest = complete_survey(c) != NULL ? c->latest : c->checkpoint;
-    struct mirror_problem awaited = {0};
-    size_t at = 0;
-    mirror_coordinator_judge_promotion(c, c->view, &awaited);
-    out->promotion_awaits = mirror_problem_dup(&awaited, arena);
-    add_failover_skips(c, survey, arena, out);
+    const struct mirror_stop_report *report = &c->stop_report;
+    const struct mirror_survey *newest = mirror_newest_survey(c->latest, c->checkpoint);
+    out->promotion_awaits = mirror_problem_dup(&report->promotion_awaits, arena);
+    out->groups = report->source_groups;
+    out->skips = report->failover_skips;
+    out->skips_count = report->failover_skips_count;
+    out->promotion_skips = report->promotion_skips;
+    out->promotion_skips_count = report->promotion_skips_count;
+    out->contested_groups = report->contested;
+    out->contested_groups_count = report->contested_count;
     if (newest != NULL) {
-        out->promotion_skips =
-            mirror_promotion_skips(c->view, newest, arena, &out->promotion_skips_count);
         out->differences = newest->differences;
         out->differences_count = newest->difference_count;
     }
-    for (const struct mirror_group *g; (g = map_next(&c->groups.by_id, &at)) != NULL;) {
-        bool is_contested =
-            mirror_group_is_contested(g, survey) || mirror_group_is_contested(g, newest);
-        if (out->topics_count > 0) {
-            add_reader(c, g, is_contested, arena, out);
-        }
-        if (is_contested) {
-            out->contested_groups = GROW(arena, out->contested_groups, out->contested_groups_count);
-            out->contested_groups[out->contested_groups_count++] =
-                (struct wire_describe_mirror_response_contested_groups){
-                    .group_id = g->id, .has_members = mirror_group_is_subscribed(g)};
+    for (int32_t i = 0; i < out->topics_count; i++) {
+        struct wire_mirror_topic *t = &out->topics[i];
+        const struct mirror_readers *readers = map_get(&report->readers[t->is_covered], t->name);
+        if (readers != NULL) {
+            t->groups = readers->ids;
+            t->groups_count = readers->count;
         }
     }
 }

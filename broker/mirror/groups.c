@@ -47,6 +47,7 @@ void mirror_groups_put(struct mirror_groups *groups, struct mirror_group *group,
     kept->topic.data = key.data + sizeof offset.partition;
     kept->metadata =
         offset.metadata.len == 0 ? slice_str("") : arena_dup(&groups->arena, offset.metadata);
+    kept->finished = arena_dup(&groups->arena, offset.finished);
     map_put(&group->offsets, key, kept);
 }
 

@@ -13,6 +13,7 @@ struct mirror_offset {
     bool is_mirrored; /* these three in our own cluster, as in SyncMirror */
     bool is_subscribed;
     bool is_local_share;
+    struct slice finished; /* of a share group; see proto/kafka/share_finished.h */
 };
 
 struct mirror_group {

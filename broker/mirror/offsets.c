@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "metadata/settings/rows.h"
+#include "proto/kafka/share_finished.h"
 
 #include <inttypes.h>
 
@@ -114,6 +115,11 @@ static void plan_offset(const struct plan *plan, const struct mirror_group *g,
     }
     wanted = o->offset <= wanted.offset ? *o : wanted;
     wanted.offset = min_i64(wanted.offset, p->high_watermark);
+    /* Only the checkpoint says which records are finished, unless the group has moved back. */
+    wanted.finished =
+        safe != NULL && safe->offset <= o->offset
+            ? share_finished_below(safe->finished, p->high_watermark, &plan->out->arena)
+            : slice_str("");
     commit(plan, g, wanted);
 }
 
@@ -200,6 +206,7 @@ static void plan_stop_partition(const struct plan *plan, const struct mirror_gro
     }
     wanted = known != NULL ? *known : wanted;
     wanted.offset = max_i64(min_i64(wanted.offset, end), p->log_start_offset);
+    wanted.finished = share_finished_below(wanted.finished, end, &plan->out->arena);
     commit(plan, g, wanted);
 }
 
@@ -232,14 +239,19 @@ void mirror_offsets_plan_stop(const struct mirror_view *view,
     }
 }
 
+bool mirror_offset_is_gone(const struct mirror_view *view, const struct mirror_offset *offset)
+{
+    const struct wire_mirror_progress *p =
+        mirror_progress_of(map_get(&view->topics, offset->topic), offset->partition);
+    return p != NULL && offset->offset < p->log_start_offset;
+}
+
 bool mirror_offset_skips(const struct mirror_view *view, int64_t source_start,
                          const struct mirror_offset *offset, struct wire_mirror_skip *out)
 {
     const struct mirror_topic *t = map_get(&view->topics, offset->topic);
     const struct wire_mirror_progress *p = mirror_progress_of(t, offset->partition);
-    if (p == NULL || offset->offset >= p->log_start_offset) {
-        return false;
-    }
+    ASSERT(p != NULL);
     struct metadata_mirrored_partition record = mirror_view_partition(view, t, offset->partition);
     int64_t first = max_i64(offset->offset, source_start);
     if (first >= record.fork_offset) { /* the source has left those offsets unused */
@@ -257,9 +269,8 @@ bool mirror_group_is_contested(const struct mirror_group *group,
 {
     size_t at = 0;
     for (const struct mirror_offset *o; (o = map_next(&group->offsets, &at)) != NULL;) {
-        const struct mirror_offset *theirs = in_survey(checkpoint, group, o);
         if ((o->is_subscribed || is_local(o)) &&
-            (o->is_mirrored || checkpoint == NULL || theirs != NULL)) {
+            (o->is_mirrored || checkpoint == NULL || in_survey(checkpoint, group, o) != NULL)) {
             return !mirror_is_checkpoint_group(group->id);
         }
     }

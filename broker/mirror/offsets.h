@@ -1,7 +1,8 @@
 /* Which offsets a mirror commits in its own cluster. Pure.
  *
  * The rule: a group's offset here is never beyond its offset in a checkpoint. So it moves forward
- * only with a checkpoint, moves back at once, and begins at the log start. A local position
+ * only with a checkpoint, moves back at once, and begins at the log start. The same
+ * holds for the records that a share group has finished behind its start offset. A local position
  * (broker/group/mirrored.h) stays until the operator resets its group, and so do the offsets of a
  * topic that a member here subscribes to. */
 #ifndef BROKER_MIRROR_OFFSETS_H
@@ -39,8 +40,11 @@ void mirror_offsets_plan_stop(const struct mirror_view *view,
                               const struct mirror_survey *checkpoint, bool is_last,
                               struct mirror_groups *out);
 
-/* Would a stop raise that offset to our log start, past records that the source has? Fills in `out`
- * except for the group. */
+/* Is the offset below our log start, to which a stop raises it? */
+bool mirror_offset_is_gone(const struct mirror_view *view, const struct mirror_offset *offset);
+
+/* Would an offset that is gone be raised past records that the source has? Fills in `out` except
+ * for the group. */
 bool mirror_offset_skips(const struct mirror_view *view, int64_t source_start,
                          const struct mirror_offset *offset, struct wire_mirror_skip *out);
 

@@ -214,6 +214,9 @@ struct wire_mirror_skip *mirror_promotion_skips(const struct mirror_view *view,
         struct wire_mirror_skip skip = {.group_id = g->id};
         size_t i = 0;
         for (const struct mirror_offset *o; (o = map_next(&g->offsets, &i)) != NULL;) {
+            if (!mirror_offset_is_gone(view, o)) {
+                continue;
+            }
             int64_t start = mirror_source_start(view, survey, NULL, o->topic, o->partition);
             if (mirror_offset_skips(view, start, o, &skip)) {
                 skips = GROW(arena, skips, *count);
@@ -310,7 +313,7 @@ uint64_t mirror_survey_digest(const struct mirror_survey *survey)
                                        (g = map_next(&survey->groups.by_id, &at)) != NULL;) {
         size_t i = 0;
         for (const struct mirror_offset *o; (o = map_next(&g->offsets, &i)) != NULL;) {
-            sum += map_hash(MAP_KEY(o->offset));
+            sum += map_hash(MAP_KEY(o->offset)) + (o->finished.len > 0 ? map_hash(o->finished) : 0);
         }
     }
     return sum;

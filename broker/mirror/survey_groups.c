@@ -115,6 +115,7 @@ static void ask_offsets(struct mirror_survey *s)
                 survey_call(s, group->coordinator, WIRE_API_DESCRIBE_SHARE_GROUP_OFFSETS, group);
             request->groups = arena_alloc(&s->arena, sizeof *request->groups);
             request->groups_count = 1;
+            request->wants_finished = true;
             request->groups->group_id = group->id;
             request->groups->topics_count = -1;
         } else if (group->coordinator >= 0) {
@@ -150,7 +151,8 @@ static void take_share_offsets(struct mirror_survey *s, struct mirror_group *gro
         for (int32_t i = 0; i < count; i++) {
             struct mirror_offset offset = {.topic = topic->topic_name,
                                            .partition = topic->partitions[i].partition_index,
-                                           .offset = topic->partitions[i].start_offset};
+                                           .offset = topic->partitions[i].start_offset,
+                                           .finished = topic->partitions[i].finished};
             put(s, group, offset, topic->partitions[i].error_code);
         }
     }

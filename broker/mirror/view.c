@@ -89,7 +89,8 @@ static void take_group(struct mirror_view *view, const struct wire_mirror_group 
             mirror_groups_put(&view->groups, group,
                               (struct mirror_offset){t->topic->name, o->partition, o->offset,
                                                      o->metadata, o->is_mirrored && has_positions,
-                                                     o->is_subscribed, o->is_local_share});
+                                                     o->is_subscribed, o->is_local_share,
+                                                     SLICE_NULL});
         }
     }
 }

@@ -240,6 +240,7 @@ static void commit_share_group(struct sync *s, const struct wire_mirror_group *g
         }
         topic->partitions = GROW(arena, topic->partitions, topic->partitions_count);
         topic->partitions[topic->partitions_count].partition_index = group->offsets[i].partition;
+        topic->partitions[topic->partitions_count].finished = group->offsets[i].finished;
         topic->partitions[topic->partitions_count++].start_offset = group->offsets[i].offset;
         keeps_local &= group->offsets[i].is_mirrored;
     }

@@ -8,12 +8,16 @@ static int64_t doubled(int64_t ms, int times)
     return times < 0 ? 0 : ms << min_i64(times, 31);
 }
 
-/* When records may be delivered again after so many deliveries. */
+/* When records may be delivered again after so many deliveries. A retry is brought forward to a
+ * multiple of half its delay, so that records which have failed one after the other are due
+ * together. */
 static int64_t backoff_end_ms(const struct share_rules *rules, int16_t deliveries, int64_t now_ms)
 {
     int64_t delay_ms = doubled(rules->backoff_ms, deliveries - 1);
     if (rules->retries) {
-        delay_ms = max_i64(delay_ms, doubled(RETRY_MS, deliveries - rules->delivery_limit));
+        int64_t retry_ms =
+            min_i64(doubled(RETRY_MS, deliveries - rules->delivery_limit), rules->backoff_max_ms);
+        delay_ms = max_i64(delay_ms, retry_ms - now_ms % max_i64(retry_ms / 2, 1));
     }
     return delay_ms == 0 ? 0 : now_ms + min_i64(delay_ms, rules->backoff_max_ms);
 }
@@ -29,6 +33,7 @@ static void resume_backoff(struct share_window *w, const struct share_run *old)
         struct share_run *run = &w->runs[i];
         if (run->state == SHARE_AVAILABLE && run->delivery_count == old->delivery_count) {
             run->due_ms = old->due_ms;
+            run->released = old->released;
         }
     }
 }
@@ -159,7 +164,8 @@ static void commit(const struct share_window *w, struct share_run *run, int64_t 
         .size = comes_again ? run->size : 0,
         .delivery_count = outcome.delivery_count,
         .state = outcome.state,
-        .rejected = run->next == SHARE_ARCHIVING && run->rejected};
+        .rejected = run->next == SHARE_ARCHIVING && run->rejected,
+        .released = comes_again && run->acked};
 }
 
 /* A lock that is restored keeps its deadline, which may have passed. */

@@ -8,13 +8,25 @@ struct call {
     struct share_state *result;
 };
 
+/* Counts the offsets from the start on, in ranges that are finished. */
+static int32_t count_complete(const struct share_ranges *ranges)
+{
+    int64_t count = 0;
+    for (size_t i = 0; i < ranges->count; i++) {
+        count += ranges->items[i].last - ranges->items[i].first + 1;
+    }
+    return (int32_t)min_i64(count, INT32_MAX);
+}
+
 /* The only call that sets the state epoch. The leader epoch stays, so that old leaders stay
  * fenced. */
 static enum err decide_initialize(const struct call *c)
 {
     const struct share_state *wanted = &c->request->state;
     const struct share_state *old = c->entry == NULL ? NULL : &c->entry->stored.state;
-    if (wanted->state_epoch < 0 || wanted->start_offset < -1) {
+    if (wanted->state_epoch < 0 || wanted->start_offset < -1 ||
+        wanted->ranges_count > (wanted->start_offset < 0 ? 0 : SHARE_STATE_RANGES_MAX) ||
+        !share_ranges_are_valid(wanted->ranges, wanted->ranges_count)) {
         return ERR_INVALID_REQUEST;
     }
     if (old != NULL && wanted->state_epoch < old->state_epoch) {
@@ -30,8 +42,9 @@ static enum err decide_initialize(const struct call *c)
     s->exists = true;
     s->state.state_epoch = wanted->state_epoch;
     s->state.start_offset = wanted->start_offset;
-    s->state.complete_count = wanted->start_offset == -1 ? -1 : 0;
     share_ranges_fini(&s->ranges);
+    share_batch_write(&c->shard->batch, entry, wanted);
+    s->state.complete_count = wanted->start_offset == -1 ? -1 : count_complete(&s->ranges);
     return ERR_NONE;
 }
 
@@ -42,6 +55,13 @@ static enum err check_leader(const struct call *c)
         return ERR_INVALID_REQUEST;
     }
     return epoch < c->entry->stored.state.leader_epoch ? ERR_FENCED_LEADER_EPOCH : ERR_NONE;
+}
+
+static void give_ranges(const struct call *c)
+{
+    const struct share_ranges *ranges = &c->entry->stored.ranges;
+    c->result->ranges = share_ranges_copy(ranges->items, ranges->count, &c->shard->batch.arena);
+    c->result->ranges_count = ranges->count;
 }
 
 /* The only call that raises the leader epoch. */
@@ -55,8 +75,7 @@ static enum err decide_read(const struct call *c)
         s->state.leader_epoch = c->request->state.leader_epoch;
     }
     *c->result = s->state;
-    c->result->ranges = share_ranges_copy(s->ranges.items, s->ranges.count, &c->shard->batch.arena);
-    c->result->ranges_count = s->ranges.count;
+    give_ranges(c);
     return ERR_NONE;
 }
 
@@ -104,6 +123,9 @@ static enum err decide_summary(const struct call *c)
 {
     if (c->entry != NULL) {
         *c->result = c->entry->stored.state;
+    }
+    if (c->entry != NULL && c->request->state.wants_ranges) {
+        give_ranges(c);
     }
     return ERR_NONE;
 }

@@ -23,6 +23,7 @@ static const struct {
     NUMBER("LeaderEpoch", state.leader_epoch),
     NUMBER("StartOffset", state.start_offset),
     NUMBER("DeliveryCompleteCount", state.complete_count),
+    NUMBER("WantsStateBatches", state.wants_ranges),
 };
 
 static bool has(const struct wire_message *m, const char *name)

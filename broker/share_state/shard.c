@@ -29,7 +29,7 @@ enum err share_state_shard_submit(struct share_state_shard *shard,
     if (shard->calls_bytes >= SHARE_STATE_QUEUE_BYTES_MAX) {
         return ERR_COORDINATOR_NOT_AVAILABLE;
     }
-    size_t ranges_count = request->call == SHARE_CALL_WRITE ? request->state.ranges_count : 0;
+    size_t ranges_count = request->state.ranges_count;
     size_t ranges_bytes = ranges_count * sizeof(struct share_range);
     struct slice group = request->key.group;
     size_t bytes = sizeof(struct queued_call) + ranges_bytes + group.len;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "proto/kafka/share_finished.h"
 
 /* An old cluster that still runs may delete an object between our listing and our download. */
 enum { LISTINGS_MAX = 8 };
@@ -75,6 +76,8 @@ static bool maybe_add(struct merge *m, struct remote_group_offset entry)
         entry.offset =
             p == NULL ? 0 : max_i64(p->start_offset, min_i64(entry.offset, p->end_offset));
     }
+    entry.finished = share_finished_below(entry.finished, p == NULL ? 0 : p->end_offset,
+                                          &m->groups->shard.arena);
     remote_offsets_add(&m->list, &entry);
     map_put(&m->keys, arena_dup(&m->groups->shard.arena, buf_slice(&m->key)), m);
     map_put(&m->names[entry.is_share], entry.group, m);
@@ -97,7 +100,7 @@ static void merge_lists(struct archive_task *task)
     for (int i = 0; i < ARCHIVE_LIST_CHOSEN; i++) {
         for (struct reader r = reader_of(g->shard.lists[i]); remote_offsets_next(&r, &entry);) {
             entry.offset = min_i64(entry.offset, 0);
-            entry.metadata = slice_str("");
+            entry.metadata = entry.finished = slice_str("");
             g->backup->offsets.rewound += maybe_add(&m, entry) && entry.offset == 0;
         }
     }

@@ -30,7 +30,7 @@ static struct uuid read_id(struct reader *from)
     return (struct uuid){hi, reader_u64(from)};
 }
 
-void remote_offsets_add(struct buf *list, const struct remote_group_offset *entry)
+static void put_entry(struct buf *list, const struct remote_group_offset *entry)
 {
     put_text(list, entry->group);
     put_id(list, entry->is_share ? UUID_ZERO : entry->topic_id);
@@ -44,7 +44,16 @@ void remote_offsets_add(struct buf *list, const struct remote_group_offset *entr
     }
 }
 
-bool remote_offsets_next(struct reader *list, struct remote_group_offset *out)
+void remote_offsets_add(struct buf *list, const struct remote_group_offset *entry)
+{
+    put_entry(list, entry);
+    if (entry->finished.len > 0) {
+        put_entry(list,
+                  &(struct remote_group_offset){.partition = -1, .metadata = entry->finished});
+    }
+}
+
+static bool read_entry(struct reader *list, struct remote_group_offset *out)
 {
     if (reader_left(list) == 0) {
         return false;
@@ -54,13 +63,29 @@ bool remote_offsets_next(struct reader *list, struct remote_group_offset *out)
     out->partition = reader_i32(list);
     out->offset = reader_i64(list);
     out->metadata = reader_bytes(list, reader_u16(list));
+    return !list->bad;
+}
+
+bool remote_offsets_next(struct reader *list, struct remote_group_offset *out)
+{
+    if (!read_entry(list, out)) {
+        return false;
+    }
+    struct reader ahead = *list;
+    struct remote_group_offset next;
+    out->finished = SLICE_NULL;
     out->is_share = uuid_is_zero(out->topic_id) && out->metadata.len == sizeof out->topic_id;
     if (out->is_share) {
         struct reader id = reader_of(out->metadata);
         out->topic_id = read_id(&id);
         out->metadata = slice_str("");
     }
-    return !list->bad;
+    if (out->is_share && read_entry(&ahead, &next) && next.partition == -1 &&
+        uuid_is_zero(next.topic_id)) {
+        out->finished = next.metadata;
+        *list = ahead;
+    }
+    return true;
 }
 
 void remote_offsets_encode(struct slice list, struct buf *out)

@@ -9,7 +9,9 @@
  *     size of the object (u32), CRC of all before (u32)
  *
  * The entry of a share group has its topic id in place of the metadata, and a zero id before, so
- * that aac41f76 skips it. */
+ * that aac41f76 skips it. If the group has finished records behind its start offset, an entry with
+ * an empty group, a zero id and partition -1 follows, whose metadata they are. Every release skips
+ * a partition that does not exist. */
 #ifndef REMOTE_OFFSETS_H
 #define REMOTE_OFFSETS_H
 
@@ -23,7 +25,8 @@ struct remote_group_offset {
     int32_t partition;
     int64_t offset;
     struct slice metadata;
-    bool is_share; /* `offset` is the start offset of a share partition, or −1 */
+    bool is_share;         /* `offset` is the start offset of a share partition, or −1 */
+    struct slice finished; /* of a share group; see proto/kafka/share_finished.h */
 };
 
 /* A restore compares times from the clocks of different brokers. They may differ by this much. */

@@ -36,18 +36,20 @@ struct share_state {
     int32_t complete_count; /* finished offsets from start_offset on; -1: unknown */
     const struct share_range *ranges;
     size_t ranges_count;
+    bool wants_ranges;
 };
 
 /* The five calls of the share coordinator, in the order of their APIs, 83 to 87.
  *
  *     call        takes                          gives
- *     INITIALIZE  state_epoch, start_offset
+ *     INITIALIZE  state_epoch, start_offset, ranges
  *     READ        leader_epoch                   state_epoch, start_offset, ranges
  *     WRITE       all
  *     DELETE
- *     SUMMARY                                    all but ranges; without state start_offset is -1
+ *     SUMMARY     wants_ranges                   all; without state start_offset is -1
  *
- * Ranges that are read ascend, do not overlap, and begin at start_offset or later. */
+ * Ranges that are read ascend, do not overlap, and begin at start_offset or later. Those of
+ * INITIALIZE are finished. Apache Kafka and release 0.10.0 have none there, nor in SUMMARY. */
 enum share_call {
     SHARE_CALL_INITIALIZE,
     SHARE_CALL_READ,

@@ -76,6 +76,32 @@ class Queue:
         self.ask_coordinator("WriteShareGroupState", 0, StateEpoch=1, StateBatches=[
             {"LastOffset": records - 1, "DeliveryCount": 5}])
 
+    def register(self) -> None:
+        """Creates the group at its coordinator, where mirrors and backups find it."""
+        def attempt() -> bool:
+            self.call(1, "FindCoordinator", 3, Key=self.group)
+            response = self.call(1, "AlterShareGroupOffsets", 0, GroupId=self.group, Topics=[
+                {"TopicName": self.topic, "Partitions": [{"StartOffset": 0}]}])
+            return not (response["ErrorCode"] or
+                        response["Responses"][0]["Partitions"][0]["ErrorCode"])
+        wait_for(attempt, PATIENCE_S, f"the group {self.group}")
+
+    def finish_all_but(self, *failing: int, until: int) -> list[int]:
+        """Fetches until it gets that offset, and returns all that it got. It releases the failing
+        records, and accepts the others."""
+        offsets: list[int] = []
+        with self.member() as worker:
+            while until not in offsets:
+                offsets += [at for first, last, _ in worker.take() for at in range(first, last + 1)]
+            assert worker.acknowledge(*((at, at, RELEASE if at in failing else ACCEPT)
+                                        for at in offsets)) == 0
+        return offsets
+
+    def move_to(self, dial: Callable[[int], Connection]) -> None:
+        """Goes on in a cluster that has a copy of the topic."""
+        self.dial = dial
+        self.topic_id = self.described(self.topic)["TopicId"]
+
     def stored_start(self) -> int:
         return int(self.ask_coordinator("ReadShareGroupStateSummary", 1)["StartOffset"])
 

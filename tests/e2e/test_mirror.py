@@ -6,6 +6,7 @@ from confluent_kafka import Consumer
 
 from lib import Error, case, free_port, main, unique, wait_for
 from mirrors import DEADLINE_S, EARLIEST, LATEST, MARGIN, Mirror, Site, columns
+from queues import Queue
 from released.builds import bin_of
 from released.cases import case_with_last_release
 from txn import producer_of, write
@@ -463,6 +464,43 @@ def an_idle_group_below_both_log_starts_refuses_no_change_of_direction() -> None
         back.run("reverse", "--source", NEW.bootstrap)
         back.run("promote")
         assert NEW.committed("dormant") == OLD.committed("dormant") == {0: 6}
+
+
+@case
+def a_share_group_gets_only_its_unfinished_records_after_a_move() -> None:
+    with Mirror(OLD, NEW) as mirror, Mirror(NEW, OLD, mirror.name) as back:
+        queue = Queue(OLD.connect, mirror.topic(records=100))
+        queue.register()
+        mirror.start()
+        queue.finish_all_but(10, 50, until=99)
+        OLD.append(queue.topic)
+        mirror.run("promote")
+        queue.move_to(NEW.connect)
+        assert queue.finish_all_but(50, until=100) == [10, 50, 100]
+        NEW.append(queue.topic)
+        back.run("reverse", "--source", NEW.bootstrap)
+        back.await_checkpoint()
+        back.run("failover")
+        queue.move_to(OLD.connect)
+        assert queue.finish_all_but(until=101) == [50, 101]
+
+
+@case_with_last_release
+def a_share_group_keeps_its_start_offset_beside_a_site_of(commit: str) -> None:
+    old = Site("released-queue")
+    old.command = [f"{bin_of(commit)}/craft-broker", "--config", old.properties]
+    with old, Mirror(old, NEW) as mirror, Mirror(NEW, old, mirror.name) as back:
+        queue = Queue(old.connect, mirror.topic())
+        queue.register()
+        queue.finish_all_but(3, until=9)
+        mirror.start()
+        mirror.run("promote")
+        queue.move_to(NEW.connect)
+        assert queue.finish_all_but(7, until=7)[0] == 3
+        back.run("reverse", "--source", NEW.bootstrap)
+        back.run("promote")
+        queue.move_to(old.connect)
+        assert queue.finish_all_but(until=7)[0] == 7
 
 
 @case_with_last_release

@@ -9,6 +9,7 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +25,7 @@ from lib import (DIR, Cluster, Error, External, case, create_topic, main, produc
                  views, wait_for)
 from load import Writer
 from mock_s3 import MockS3
+from queues import Queue
 from released import bucket
 from restore_lib import SINGLE_COPIES, SMALL, archive_of, backups, nodes, restore, store_settings
 from wire import Connection
@@ -33,6 +35,10 @@ OFFSETS = "__consumer_offsets"
 
 def seconds(date: str | None) -> float:
     return datetime.fromisoformat(date.replace("Z", "+00:00")).timestamp() if date else 0
+
+
+def connect(cluster: Cluster, _node: int) -> Connection:
+    return Connection("127.0.0.1", cluster.open_ports()[0])
 
 
 def state(cluster: Cluster) -> Any:
@@ -255,10 +261,11 @@ def an_earlier_backup_comes_back_from_a_damaged_copy() -> None:
         produce_all(old, topic, ({"value": str(n), "timestamp": int(time.time() - 2e6) * 1000}
                                  for n in range(10)))
         commit(old, "reader", topic, 3)
-        share_call(old, "AlterShareGroupOffsets", GroupId="workers",
-                   Topics=[{"TopicName": topic, "Partitions": [{"StartOffset": 4}]}])
+        queue = Queue(partial(connect, old), topic)
+        queue.register()
+        queue.finish_all_but(4, 7, until=9)
         wait_for_offsets(old, store, "reader", 3)
-        wait_for_offsets(old, store, "workers", 4)
+        wait_for_offsets(old, store, queue.group, 4)
 
         # The open transaction stops the copy within the committed one, and so the stated time.
         payer, other = txn.producer_of(old, "payer"), txn.producer_of(old, "other")
@@ -302,11 +309,13 @@ def an_earlier_backup_comes_back_from_a_damaged_copy() -> None:
         assert txn.read_to_end(new, ledger) == []
         assert committed(new, "reader", topic, 1) == [3] and committed(new, "late", topic, 1) == [0]
         assert share_call(new, "DescribeShareGroupOffsets",
-                          Groups=[{"GroupId": "workers", "Topics": None}])["StartOffset"] == 4
+                          Groups=[{"GroupId": queue.group, "Topics": None}])["StartOffset"] == 4
         assert "3600000000" in at(new, "topic", "configs", topic)[0]
         fill(new, topic, range(10, 20))
         tiers.wait_until_tiered(new, topic, 0, 20)
         assert values(new, topic) == list(range(20))
+        queue.move_to(partial(connect, new))
+        assert queue.finish_all_but(until=19) == [4, 7, *range(10, 20)]
         at(new, "topic", "delete", ledger)
         plan = restore(new, "--topic", ledger, "--as", "books")
         assert {row["topic"] for row in plan["transactions"]} == {"books"}, plan

@@ -280,8 +280,8 @@ static bool read_offsets(struct slice input, struct arena *arena)
 static void put_offsets(struct buf *out)
 {
     struct buf list = {0};
-    remote_offsets_add(
-        &list, &(struct remote_group_offset){slice_str("g"), {1, 2}, 3, 4, slice_str("m"), false});
+    remote_offsets_add(&list, &(struct remote_group_offset){
+                                  slice_str("g"), {1, 2}, 3, 4, slice_str("m"), .is_share = false});
     remote_offsets_encode(buf_slice(&list), out);
     buf_fini(&list);
 }

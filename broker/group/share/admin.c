@@ -67,10 +67,11 @@ static void alter_topic(struct share_group_job *job, bool keeps_local,
         to->partitions[i].partition_index = from->partitions[i].partition_index;
         set_error(&to->partitions[i].error_code, &to->partitions[i].error_message, error);
         if (error == ERR_NONE) {
-            job->partitions[job->partitions_count++] =
-                (struct group_share_partition){.topic_id = to->topic_id,
-                                               .partition = from->partitions[i].partition_index,
-                                               .start_offset = from->partitions[i].start_offset};
+            job->partitions[job->partitions_count++] = (struct group_share_partition){
+                .topic_id = to->topic_id,
+                .partition = from->partitions[i].partition_index,
+                .start_offset = from->partitions[i].start_offset,
+                .finished = arena_dup(arena, from->partitions[i].finished)};
         }
     }
 }

@@ -228,7 +228,10 @@ static void hand_out(struct step *s, struct share_group_job *job)
         .state_epoch = job->state_epoch,
         .partitions = ARENA_ARRAY(arena, job->partitions_count, struct group_share_partition),
         .partitions_count = job->partitions_count};
-    memcpy(call->partitions, job->partitions, job->partitions_count * sizeof *job->partitions);
+    for (size_t i = 0; i < job->partitions_count; i++) {
+        call->partitions[i] = job->partitions[i];
+        call->partitions[i].finished = arena_dup(arena, job->partitions[i].finished);
+    }
     s->out->share_calls = call;
     job->calling = true;
 }

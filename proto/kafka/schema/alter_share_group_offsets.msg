@@ -7,6 +7,7 @@ request 0 flexible 0+
         Partitions []struct
             PartitionIndex int32
             StartOffset int64
+            Finished bytes tag 400 ignorable    # craft's own: proto/kafka/share_finished.h
 
 response 0 flexible 0+
     ThrottleTimeMs int32

@@ -6,6 +6,7 @@ request 0-1 flexible 0+
         Topics []struct nullable
             TopicName string
             Partitions []int32
+    WantsFinished bool tag 400 ignorable    # craft's own
 
 response 0-1 flexible 0+
     ThrottleTimeMs int32
@@ -21,5 +22,6 @@ response 0-1 flexible 0+
                 Lag int64 1+ default -1 ignorable
                 ErrorCode int16
                 ErrorMessage string nullable default null
+                Finished bytes tag 400 ignorable    # craft's own: proto/kafka/share_finished.h
         ErrorCode int16
         ErrorMessage string nullable default null

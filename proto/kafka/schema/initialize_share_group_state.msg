@@ -8,6 +8,12 @@ request 0 flexible 0+
             Partition int32
             StateEpoch int32
             StartOffset int64
+            # craft's own: the records behind it that are finished.
+            StateBatches []struct tag 400 ignorable as StateBatch
+                FirstOffset int64
+                LastOffset int64
+                DeliveryState int8
+                DeliveryCount int16
 
 response 0 flexible 0+
     Results []struct

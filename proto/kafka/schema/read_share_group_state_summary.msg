@@ -7,6 +7,7 @@ request 0-1 flexible 0+
         Partitions []struct
             Partition int32
             LeaderEpoch int32
+            WantsStateBatches bool tag 400 ignorable    # craft's own
 
 response 0-1 flexible 0+
     Results []struct
@@ -19,3 +20,9 @@ response 0-1 flexible 0+
             LeaderEpoch int32
             StartOffset int64
             DeliveryCompleteCount int32 1+ default -1 ignorable
+            # craft's own: if they are wanted.
+            StateBatches []struct tag 400 ignorable as StateBatch
+                FirstOffset int64
+                LastOffset int64
+                DeliveryState int8
+                DeliveryCount int16

@@ -26,6 +26,7 @@ request 0 flexible 0+
             IsMirrored bool                  # it must not replace an offset that a client committed
             IsSubscribed bool
             IsLocalShare bool tag 0
+            Finished bytes tag 1             # of a share group: proto/kafka/share_finished.h
 
 response 0 flexible 0+
     ErrorCode int16
@@ -57,3 +58,4 @@ response 0 flexible 0+
             IsMirrored bool                  # no client has committed it to the copy
             IsSubscribed bool                # by a member here
             IsLocalShare bool tag 0          # of a share group that has had members here
+            Finished bytes tag 1             # empty

@@ -118,7 +118,8 @@ static inline int fix_share_leave(struct fix *f, struct fix_sharer *m)
 
 static inline size_t fix_alter(struct fix *f, const char *topic, int32_t partition, int64_t offset)
 {
-    struct wire_alter_share_group_offsets_request_topics_partitions p = {partition, offset};
+    struct wire_alter_share_group_offsets_request_topics_partitions p = {partition,
+                                                                         .start_offset = offset};
     struct wire_alter_share_group_offsets_request_topics t = {slice_str(topic), &p, 1};
     struct wire_alter_share_group_offsets_request body = {slice_str("g"), &t, 1};
     return fix_send(f, WIRE_API_ALTER_SHARE_GROUP_OFFSETS, 0, &body);

@@ -2,7 +2,9 @@
 #include "tests/unit/unit.h"
 
 #include "broker/mirror/acls.h"
+#include "broker/mirror/describe.h"
 #include "broker/mirror/offsets.h"
+#include "proto/kafka/share_finished.h"
 #include "broker/mirror/rules.h"
 #include "broker/mirror/survey_steps.h"
 #include "metadata/features/supported.h"
@@ -76,7 +78,8 @@ static void put_offset(struct mirror_groups *groups, int64_t offset, bool is_mir
     if (offset != NONE) {
         mirror_groups_put(groups, mirror_groups_add(groups, slice_str("g")),
                           (struct mirror_offset){slice_str("orders"), 0, offset, SLICE_NULL,
-                                                 is_mirrored, is_subscribed, false});
+                                                 is_mirrored, is_subscribed,
+                                                 .is_local_share = false});
     }
 }
 
@@ -201,6 +204,86 @@ START_TEST(an_offset_advances_only_with_a_checkpoint)
 }
 END_TEST
 
+static struct slice finished_until(int64_t last, struct arena *arena)
+{
+    struct share_range range = {60, last, SHARE_ACKNOWLEDGED, 1};
+    return share_finished_of(&(struct share_state){.ranges = &range, .ranges_count = last != NONE},
+                             arena);
+}
+
+static struct mirror_survey *survey_of_queue(int64_t start, int64_t last)
+{
+    struct mirror_survey *s = survey_with(NONE);
+    struct mirror_group *group = mirror_groups_add(&s->groups, slice_str("g"));
+    group->is_share = true;
+    if (start != NONE) {
+        mirror_groups_put(&s->groups, group,
+                          (struct mirror_offset){slice_str("orders"), 0, start,
+                                                 .finished = finished_until(last, &s->arena)});
+    }
+    return s;
+}
+
+START_TEST(only_a_checkpoint_finishes_records_of_a_share_group)
+{
+    static const struct {
+        int64_t checkpoint; /* its start offset, and its last finished one */
+        int64_t checkpoint_last;
+        int64_t latest;
+        int64_t copied_last;
+    } cases[] = {{50, 70, 50, 70},
+                 {50, 70, 55, 70},
+                 {50, 70, 10, NONE},
+                 {NONE, NONE, START, NONE},
+                 {50, 500, 50, END - 1}};
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        set_up(METADATA_MIRROR_MIRRORING);
+        struct mirror_survey *reached =
+            survey_of_queue(cases[i].checkpoint, cases[i].checkpoint_last);
+        struct mirror_survey *latest = survey_of_queue(cases[i].latest, 90);
+        struct mirror_groups out = {0};
+        ck_assert(is_reached(reached));
+        ck_assert(mirror_survey_digest(reached) != mirror_survey_digest(latest));
+        mirror_offsets_plan(view, reached, latest, &out);
+        const struct mirror_offset *o =
+            mirror_groups_get(&out, slice_str("g"), slice_str("orders"), 0);
+        ck_assert_msg(slice_cmp(o->finished, finished_until(cases[i].copied_last, &out.arena)) == 0,
+                      "case %zu", i);
+        mirror_groups_fini(&out);
+        mirror_survey_free(reached);
+        mirror_survey_free(latest);
+    }
+}
+END_TEST
+
+/* The groups are gone when the status is requested, so it cannot have walked them. */
+START_TEST(a_status_takes_the_groups_from_the_stop_report)
+{
+    set_up(METADATA_MIRROR_MIRRORING);
+    struct mirror_survey *s = survey_with(1);
+    struct mirror_groups ours = {0};
+    struct mirror_coordinator c = {.view = view};
+    struct wire_describe_mirror_response status = {0};
+    struct arena arena = {0};
+    ((struct mirror_source_topic *)map_get(&s->topics, slice_str("orders")))
+        ->partitions->log_start = 0;
+    put_offset(&ours, 70, false, false);
+    mirror_stop_report_make(&(struct mirror_readings){view, &ours, s, NULL}, &c.stop_report);
+    mirror_survey_free(s);
+    mirror_describe(image, view->mirror, &c, &arena, &status);
+    ck_assert_int_eq(status.groups, 1);
+    ck_assert_int_eq(status.contested_groups_count, 1);
+    ck_assert_int_eq(status.topics->groups_count, 1);
+    ck_assert_int_eq(status.skips_count, 1);
+    ck_assert_int_eq(status.promotion_skips_count, 1);
+    ck_assert(slice_eq_str(status.skips->group_id, "g"));
+    ck_assert(slice_eq_str(status.promotion_skips->topic, "orders"));
+    mirror_stop_report_fini(&c.stop_report);
+    mirror_groups_fini(&ours);
+    arena_fini(&arena);
+}
+END_TEST
+
 START_TEST(each_delay_has_a_limit)
 {
     static const int64_t limits_ms[] = {[MIRROR_LAGS] = MIRROR_STALLED_WAIT_MS,
@@ -257,6 +340,7 @@ START_TEST(a_checkpoint_stores_what_the_source_has_deleted)
             &out, mirror_checkpoint_group(view->mirror, &out.arena), topic->name, 0);
         int64_t start = mirror_source_start(view, NULL, floor, topic->name, 0);
         ck_assert_int_eq(o->offset, 1);
+        ck_assert(mirror_offset_is_gone(view, o));
         ck_assert(mirror_offset_skips(view, start, o, &skip) == (their_starts[i] < START));
         mirror_groups_fini(&out);
         mirror_survey_free(s);
@@ -379,7 +463,9 @@ END_TEST
 UNIT_MAIN("mirror_rules", an_exclusion_that_is_too_costly_selects_nothing_and_is_a_flaw,
           each_obstacle_holds_back_a_checkpoint_or_a_promotion,
           a_survey_from_before_a_skip_does_not_cover_the_topic,
-          an_offset_advances_only_with_a_checkpoint, each_delay_has_a_limit,
+          an_offset_advances_only_with_a_checkpoint,
+          only_a_checkpoint_finishes_records_of_a_share_group,
+          a_status_takes_the_groups_from_the_stop_report, each_delay_has_a_limit,
           a_lag_that_shrinks_is_awaited, a_checkpoint_stores_what_the_source_has_deleted,
           a_setting_is_brought_into_range_and_is_never_weaker_without_a_word,
           copied_acls_allow_no_more_than_the_source_and_spare_local_topics)

@@ -150,7 +150,7 @@ static const struct share_range accepted[] = {{5, 9, SHARE_ACKNOWLEDGED, 1},
 
 static struct share_state write_of(int32_t leader_epoch, int64_t start_offset, size_t range)
 {
-    return (struct share_state){1, leader_epoch, start_offset, 0, &accepted[range], 1};
+    return (struct share_state){1, leader_epoch, start_offset, 0, &accepted[range], 1, false};
 }
 
 START_TEST(writes_of_a_group_and_epoch_travel_as_one)

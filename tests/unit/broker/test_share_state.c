@@ -299,6 +299,25 @@ static void expect_hex(struct slice bytes, const char *hex)
 }
 
 /* The value is what Apache Kafka 4.4 wrote when the offsets 0 and 1 were accepted. */
+START_TEST(a_copy_is_initialized_with_its_finished_records)
+{
+    setup(500);
+    EXPECT(INVALID_REQUEST, INITIALIZE, 0, .start_offset = -1, RANGES({5, 9, SHARE_ARCHIVED, 1}));
+    EXPECT(INVALID_REQUEST, INITIALIZE, 0, .start_offset = 0, RANGES({9, 5, SHARE_ARCHIVED, 1}));
+    EXPECT(NONE, INITIALIZE, 0, .start_offset = 8, RANGES({20, 99, SHARE_ARCHIVED, 1}));
+    EXPECT(NONE, INITIALIZE, 0, .start_offset = 7,
+           RANGES({0, 5, SHARE_ARCHIVED, 1}, {9, 12, SHARE_ARCHIVED, 1}));
+    fail_over();
+    ck_assert_str_eq(read_text(0, 0), "7: 9-12 4/1");
+    ck_assert_int_eq(summary(0).complete_count, 4);
+    ck_assert_uint_eq(summary(0).ranges_count, 0);
+    ck_assert_uint_eq(
+        call(SHARE_CALL_SUMMARY, key_of(0), STATE(.wants_ranges = true)).state.ranges_count, 1);
+    EXPECT(NONE, SUMMARY, 1, .wants_ranges = true);
+    teardown();
+}
+END_TEST
+
 START_TEST(records_are_those_of_kafka)
 {
     setup(500);
@@ -595,8 +614,8 @@ END_TEST
 
 UNIT_MAIN("share_state", bad_calls_are_refused_and_write_nothing, writes_raise_no_epoch,
           a_late_write_takes_nothing_back, a_reset_forgets_all_and_a_retry_nothing,
-          records_are_those_of_kafka, calls_share_a_batch_and_wait_for_it,
-          a_refused_batch_is_undone, waiting_is_bounded, batches_stay_below_the_limit_of_kafka,
-          the_log_is_pruned_and_an_idle_one_does_not_grow,
+          a_copy_is_initialized_with_its_finished_records, records_are_those_of_kafka,
+          calls_share_a_batch_and_wait_for_it, a_refused_batch_is_undone, waiting_is_bounded,
+          batches_stay_below_the_limit_of_kafka, the_log_is_pruned_and_an_idle_one_does_not_grow,
           a_write_does_not_displace_a_cold_snapshot, the_state_of_a_deleted_topic_goes,
           keys_are_split_from_the_right, state_survives_refusals_failovers_and_pruning)

@@ -583,6 +583,7 @@ START_TEST(a_retried_record_backs_off_from_its_fifth_delivery_until_it_is_reject
     static const int64_t delays_s[] = {0, 0, 0, 0, 1, 2, 4, 8, 16, 32, 60, 60};
     begin_with_retries(1, 1);
     for (size_t i = 0; i < ARRAY_LEN(delays_s); i++) {
+        f.now = 240000 * (int64_t)i; /* a multiple of every half delay */
         fetch(ANN, 10);
         ck_assert_int_eq(f.w.runs->delivery_count, i + 1);
         if (i % 2 == 0) {
@@ -606,7 +607,7 @@ START_TEST(retried_records_take_turns_with_each_other_and_with_new_ones)
     begin_with_retries(3, 10);
     f.w.rules.backoff_max_ms = 1;
     load(0, (struct share_range[]){{0, 1, SHARE_AVAILABLE, 5}, {2, 9, SHARE_ACKNOWLEDGED, 1}}, 2);
-    static const char *const turns[] = {"0-0x6", "10-19x1", "1-1x6", "20-29x1", "0-0x7", "1-1x7"};
+    static const char *const turns[] = {"0-0x6", "10-19x1", "1-1x6", "20-29x1", "0-1x7"};
     for (size_t i = 0; i < ARRAY_LEN(turns); i++) {
         f.now += 10;
         GETS(ANN, 10, turns[i]);
@@ -614,6 +615,88 @@ START_TEST(retried_records_take_turns_with_each_other_and_with_new_ones)
             settle(ANN, turns[i][0] - '0', turns[i][0] - '0', SHARE_ACK_RELEASE);
         }
     }
+}
+END_TEST
+
+static int8_t even_ones_fail(int64_t offset)
+{
+    return offset % 2 == 0 ? SHARE_ACK_RELEASE : SHARE_ACK_ACCEPT;
+}
+
+/* Takes a millisecond for each fetch, until nothing is due. Returns the number of fetches. */
+static int consume_due(int8_t (*verdict)(int64_t offset))
+{
+    int fetches = 0;
+    for (fetch(ANN, 500); f.acquired.records > 0; fetch(ANN, 500)) {
+        ck_assert_uint_eq(f.acquired.first_batch, f.acquired.last_batch);
+        for (int64_t at = f.log[f.acquired.first_batch].first;
+             at <= f.log[f.acquired.first_batch].last; at++) {
+            enum err e = ack(ANN, at, at, verdict(at));
+            ck_assert(e == ERR_NONE || e == ERR_INVALID_RECORD_STATE);
+        }
+        store();
+        f.now++;
+        fetches++;
+    }
+    return fetches;
+}
+
+START_TEST(the_retried_records_of_a_batch_are_fetched_together)
+{
+    begin_with_retries(2, 100);
+    load(0, &(struct share_range){0, 199, SHARE_AVAILABLE, 4}, 1);
+    ck_assert_int_eq(consume_due(even_ones_fail), 200);
+    for (int delivery = 6; delivery <= 33; delivery++) {
+        int64_t failed_ms = f.now;
+        f.now = share_window_due_ms(&f.w, f.now);
+        ck_assert_int_le(f.now - failed_ms, 60000);
+        ck_assert_int_ge(f.now - failed_ms, delivery > 11 ? 30000 : 500);
+        ck_assert_int_eq(consume_due(even_ones_fail), delivery % 16 == 0 ? 100 : 2);
+        ck_assert_int_eq(f.w.retried, 100);
+    }
+}
+END_TEST
+
+START_TEST(a_record_that_may_have_crashed_its_consumer_is_retried_alone)
+{
+    begin_with_retries(1, 4);
+    f.w.rules.backoff_max_ms = 1;
+    load(0, &(struct share_range){0, 3, SHARE_AVAILABLE, 4}, 1);
+    for (int64_t at = 0; at < 4; at++) {
+        fetch(ANN, 10);
+        settle(ANN, at, at, SHARE_ACK_RELEASE);
+    }
+    f.now++;
+    f.demand.record_limit = true;
+    GETS(ANN, 2, "0-1x6");
+    f.demand.record_limit = false;
+    GETS(BOB, 1, "2-3x6");
+    share_window_release(&f.w, ANN);
+    f.now += LOCK_MS;
+    ck_assert_int_eq(share_window_expire(&f.w, f.now), 2);
+    store();
+    f.now++;
+    GETS(ANN, 10, "0-0x7");
+    GETS(ANN, 10, "1-1x7");
+    GETS(ANN, 10, "2-2x7");
+    settle(ANN, 0, 0, SHARE_ACK_RELEASE);
+    settle(ANN, 2, 2, SHARE_ACK_RELEASE);
+    f.now++;
+    GETS(ANN, 10, "3-3x7");
+    share_window_release(&f.w, ANN);
+    store();
+    f.now++;
+    GETS(ANN, 10, "0-0x8 2-2x8");
+}
+END_TEST
+
+START_TEST(a_retry_is_never_due_within_the_backoff_that_is_set)
+{
+    begin_with_retries(1, 1);
+    f.w.rules.backoff_ms = 50;
+    f.now = 1499;
+    load(0, &(struct share_range){0, 0, SHARE_AVAILABLE, 5}, 1);
+    ck_assert_int_eq(f.w.runs->due_ms, f.now + 800);
 }
 END_TEST
 
@@ -693,5 +776,8 @@ UNIT_MAIN("share window", a_state_that_others_have_replaced_does_not_match,
           a_chosen_start_is_stored_before_anything_is_delivered,
           a_retried_record_backs_off_from_its_fifth_delivery_until_it_is_rejected,
           retried_records_take_turns_with_each_other_and_with_new_ones,
+          the_retried_records_of_a_batch_are_fetched_together,
+          a_record_that_may_have_crashed_its_consumer_is_retried_alone,
+          a_retry_is_never_due_within_the_backoff_that_is_set,
           five_thousand_scattered_records_do_not_stop_the_queue,
           retried_records_stop_the_queue_at_their_bound)

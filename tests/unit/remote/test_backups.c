@@ -36,8 +36,8 @@ START_TEST(offsets_survive_and_damage_is_found)
     struct buf list = {0};
     struct buf object = {0};
     struct buf read = {0};
-    remote_offsets_add(
-        &list, &(struct remote_group_offset){slice_str("g"), {1, 2}, 3, 4, slice_str("m"), false});
+    remote_offsets_add(&list, &(struct remote_group_offset){
+                                  slice_str("g"), {1, 2}, 3, 4, slice_str("m"), .is_share = false});
     remote_offsets_encode(buf_slice(&list), &object);
     for (size_t i = 0; i < object.len; i++) {
         object.data[i] ^= 1;
@@ -55,6 +55,29 @@ START_TEST(offsets_survive_and_damage_is_found)
     buf_fini(&list);
     buf_fini(&object);
     buf_fini(&read);
+}
+END_TEST
+
+START_TEST(finished_records_stay_with_their_share_partition)
+{
+    /* The second has the size of a topic id, which marks the entry of a share group. */
+    static const char *const finished[] = {NULL, "sixteen bytes...", NULL, "ab"};
+    struct buf list = {0};
+    struct remote_group_offset entry;
+    for (int32_t i = 0; i < 4; i++) {
+        remote_offsets_add(
+            &list,
+            &(struct remote_group_offset){
+                slice_str("g"), {1, 2}, i, .is_share = true, .finished = slice_str(finished[i])});
+    }
+    struct reader entries = reader_of(buf_slice(&list));
+    for (int32_t i = 0; i < 4; i++) {
+        ck_assert(remote_offsets_next(&entries, &entry));
+        ck_assert(entry.is_share && entry.partition == i);
+        ck_assert_int_eq(slice_cmp(entry.finished, slice_str(finished[i])), 0);
+    }
+    ck_assert(!remote_offsets_next(&entries, &entry));
+    buf_fini(&list);
 }
 END_TEST
 
@@ -171,6 +194,6 @@ START_TEST(encryption_authenticates_all_bytes)
 }
 END_TEST
 
-UNIT_MAIN("backups", only_exact_keys_parse, offsets_survive_and_damage_is_found,
-          without_a_passphrase_secrets_are_left_out, an_encrypted_backup_needs_its_passphrase,
-          encryption_authenticates_all_bytes)
+UNIT_MAIN("backups", only_exact_keys_parse, finished_records_stay_with_their_share_partition,
+          offsets_survive_and_damage_is_found, without_a_passphrase_secrets_are_left_out,
+          an_encrypted_backup_needs_its_passphrase, encryption_authenticates_all_bytes)
