@@ -92,7 +92,7 @@ PUBLIC = {
                     "echo.h", "tags.h", "aborted.h", "fetched.h", "list_offsets.h", "one_way.h",
                     "repair_archive.h", "set_aside.h", "mirror.h", "fetch_session.h",
                     "cluster_time.h", "diagnosis.h", "link_state.h", "refusal.h", "shard_append.h",
-                    "share_finished.h", "share_state.h", "vendor.h", "versions.h"],
+                    "sender.h", "share_finished.h", "share_state.h", "vendor.h", "versions.h"],
     "raft": "raft.h",
     "metadata": "*",
     "lib/store": "store.h log/aside.h fs/cause.h fs/deferred.h journal/journal_reader.h "
@@ -172,7 +172,7 @@ PUBLIC = {
     "broker/replica": "replica.h ingest/codecs.h ingest/inspect.h ingest/validate.h logdir/dirs.h "
                       "logdir/aside.h logdir/synced.h log/producer_limit.h "
                       "logdir/checkpoint.h logdir/watchdog.h "
-                      "log/producers.h",
+                      "log/producers.h log/check_producer.h",
     "broker/link": "*",
     "broker/fetcher": "fetcher.h",
     "broker/tiered": "tiered.h",

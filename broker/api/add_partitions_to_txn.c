@@ -52,8 +52,7 @@ static void set_all(struct added *added, enum err e)
 static void reply(struct txn_token *token, const struct txn_reply *reply)
 {
     struct added *added = container_of(token, struct added, token);
-    set_all(added, txn_fenced_error(reply->error, added->adding->req->header.api_version,
-                                    ADD_VERSION_FENCED));
+    set_all(added, txn_client_error(added->adding->req, reply->error, ADD_VERSION_FENCED));
     added->fill(added);
     answered(added->adding);
 }
@@ -204,7 +203,8 @@ static void add_v3(struct adding *adding)
     added->result = &adding->response;
     struct txn_request wanted = {.id = request->v3_and_below_transactional_id,
                                  .producer_id = request->v3_and_below_producer_id,
-                                 .producer_epoch = request->v3_and_below_producer_epoch};
+                                 .producer_epoch = request->v3_and_below_producer_epoch,
+                                 .origin = txn_origin_of(adding->broker, adding->req)};
     add(added, &wanted);
 }
 

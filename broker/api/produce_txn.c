@@ -9,7 +9,6 @@
 enum {
     PRODUCE_VERSION_IDS = 13,
     PRODUCE_VERSION_ABORTABLE = 11, /* knows TRANSACTION_ABORTABLE */
-    PRODUCE_VERSION_ADDS = 12,      /* of the second protocol: partitions are added by us */
 };
 
 struct guarded {

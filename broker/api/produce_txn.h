@@ -6,6 +6,8 @@
 #include "broker/replica/replica.h"
 #include "proto/kafka/wire.h"
 
+enum { PRODUCE_VERSION_ADDS = 12 }; /* of the second protocol: the broker adds the partitions */
+
 struct produce_txn;
 
 /* The partition that a Produce request names, by name or id. */

@@ -14,9 +14,22 @@ enum {
     END_VERSION_BUMPS = 5 /* of the second protocol */
 };
 
-enum err txn_fenced_error(enum err e, int16_t version, int16_t since)
+struct txn_origin txn_origin_of(const struct broker *broker, const struct net_request *req)
 {
-    return e == ERR_PRODUCER_FENCED && version < since ? ERR_INVALID_PRODUCER_EPOCH : e;
+    return (struct txn_origin){
+        .connection = net_conn_number(req->conn),
+        .retries = broker_client_has(broker, req->conn, HABIT_RETRIES_TXN_REQUESTS),
+        .finishes_commits = broker_client_has(broker, req->conn, HABIT_FINISHES_COMMITS)};
+}
+
+enum err txn_client_error(const struct net_request *req, enum err e, int16_t since)
+{
+    if (e == ERR_NETWORK_EXCEPTION) {
+        net_conn_finish(req->conn);
+        return ERR_COORDINATOR_NOT_AVAILABLE;
+    }
+    return e == ERR_PRODUCER_FENCED && req->header.api_version < since ? ERR_INVALID_PRODUCER_EPOCH
+                                                                       : e;
 }
 
 struct txn_token *txn_token_new(struct net_request *req,
@@ -36,8 +49,7 @@ static void reply_init(struct txn_token *token, const struct txn_reply *reply)
     struct net_request *req = container_of(token, struct txn_client, token)->req;
     struct wire_init_producer_id_response response;
     wire_init(wire_response(WIRE_API_INIT_PRODUCER_ID), &response);
-    response.error_code =
-        err_wire(txn_fenced_error(reply->error, req->header.api_version, INIT_VERSION_FENCED));
+    response.error_code = err_wire(txn_client_error(req, reply->error, INIT_VERSION_FENCED));
     response.producer_id = reply->producer_id;
     response.producer_epoch = reply->producer_epoch;
     net_reply(req, &response);
@@ -60,8 +72,7 @@ static void answer_offsets(struct net_request *req, enum err e)
 {
     struct wire_add_offsets_to_txn_response response;
     wire_init(wire_response(WIRE_API_ADD_OFFSETS_TO_TXN), &response);
-    response.error_code =
-        err_wire(txn_fenced_error(e, req->header.api_version, ADD_VERSION_FENCED));
+    response.error_code = err_wire(txn_client_error(req, e, ADD_VERSION_FENCED));
     net_reply(req, &response);
 }
 
@@ -92,7 +103,8 @@ void broker_api_add_offsets_to_txn(void *arg, struct net_request *req)
                                  .producer_id = request->producer_id,
                                  .producer_epoch = request->producer_epoch,
                                  .partitions = &partition,
-                                 .partitions_count = 1};
+                                 .partitions_count = 1,
+                                 .origin = txn_origin_of(broker, req)};
     broker_client_commits_offsets(broker, req->conn, true);
     broker_txns_add(broker->txns, &wanted);
 }
@@ -104,8 +116,7 @@ static void reply_end(struct txn_token *token, const struct txn_reply *reply)
     struct net_request *req = container_of(token, struct txn_client, token)->req;
     struct wire_end_txn_response response;
     wire_init(wire_response(WIRE_API_END_TXN), &response);
-    response.error_code =
-        err_wire(txn_fenced_error(reply->error, req->header.api_version, END_VERSION_FENCED));
+    response.error_code = err_wire(txn_client_error(req, reply->error, END_VERSION_FENCED));
     response.producer_id = reply->producer_id;
     response.producer_epoch = reply->producer_epoch;
     net_reply(req, &response);
@@ -120,7 +131,8 @@ void broker_api_end_txn(void *arg, struct net_request *req)
                                  .producer_id = request->producer_id,
                                  .producer_epoch = request->producer_epoch,
                                  .v2 = req->header.api_version >= END_VERSION_BUMPS,
-                                 .commit = request->committed};
+                                 .commit = request->committed,
+                                 .origin = txn_origin_of(broker, req)};
     broker_client_commits_offsets(broker, req->conn, false);
     broker_txns_submit(broker->txns, txn_shard_end, &wanted);
 }

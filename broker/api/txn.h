@@ -16,8 +16,12 @@ struct txn_token *txn_token_new(struct net_request *req,
                                 void (*reply)(struct txn_token *token,
                                               const struct txn_reply *reply));
 
-/* Versions before `since` say INVALID_PRODUCER_EPOCH for PRODUCER_FENCED. */
-enum err txn_fenced_error(enum err e, int16_t version, int16_t since);
+struct txn_origin txn_origin_of(const struct broker *broker, const struct net_request *req);
+
+/* What the client is told of the coordinator's error. Versions before `since` say
+ * INVALID_PRODUCER_EPOCH for PRODUCER_FENCED. The connection of a request that may be a delayed one
+ * is finished (proto/kafka/sender.h). */
+enum err txn_client_error(const struct net_request *req, enum err e, int16_t since);
 
 /* InitProducerId with a transactional id. */
 void txn_init_producer(struct broker *broker, struct net_request *req);

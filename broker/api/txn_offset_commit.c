@@ -3,9 +3,10 @@
 #include "base/mem.h"
 #include "broker/api/api.h"
 #include "broker/api/offset_topics.h"
+#include "broker/clients/client.h"
 #include "broker/clock.h"
 #include "broker/coordinator/txn_ask.h"
-#include "broker/replica/log/append.h"
+#include "broker/replica/log/check_producer.h"
 
 enum {
     COMMIT_VERSION_LOADING = 2,   /* knows COORDINATOR_LOAD_IN_PROGRESS */
@@ -51,13 +52,35 @@ static struct producer_batch batch_of(const struct wire_txn_offset_commit_reques
                                    .transactional = true};
 }
 
+/* Applies the rule of proto/kafka/sender.h. */
+static enum err note_connection(const struct txn_commit *commit, struct replica *r)
+{
+    const struct net_request *req = commit->topics.token.req;
+    if (req->header.api_version >= COMMIT_VERSION_ADDS) {
+        return ERR_NONE;
+    }
+    struct producer_batch batch = batch_of(req->body);
+    batch.first_sequence = -1;
+    struct producer_request request = {
+        .batch = &batch,
+        .origin = {.connection = net_conn_number(req->conn),
+                   .retries =
+                       broker_client_has(commit->broker, req->conn, HABIT_RETRIES_TXN_REQUESTS)},
+        .leader = replica_as_leader(r, broker_clock_latest_ms(r->broker))};
+    if (producer_note_connection(&r->producers, &request) == ERR_NONE) {
+        return ERR_NONE;
+    }
+    net_conn_finish(req->conn);
+    return ERR_COORDINATOR_NOT_AVAILABLE;
+}
+
 /* The shard queues its append at once, so only a marker that is queued already could come between
  * this check and the write, and leave the offsets in a transaction that nobody ends. */
 static void submit(struct txn_commit *commit, enum err e)
 {
     struct net_request *req = commit->topics.token.req;
     const struct wire_txn_offset_commit_request *request = req->body;
-    const struct replica *r = broker_groups_replica(commit->broker->groups, request->group_id);
+    struct replica *r = broker_groups_replica(commit->broker->groups, request->group_id);
     struct producer_batch batch = batch_of(request);
     if (e == ERR_NONE && r != NULL) {
         /* As a follower in between it may have truncated its log, which drops all guards. */
@@ -65,6 +88,7 @@ static void submit(struct txn_commit *commit, enum err e)
         e = led_anew || replica_has_marker_queued(r, batch.producer_id)
                 ? ERR_NETWORK_EXCEPTION /* the client retries, as without a coordinator */
                 : producer_check_offsets(&r->producers, &batch, commit->guard);
+        e = e == ERR_NONE ? note_connection(commit, r) : e;
     }
     if (e == ERR_NONE) {
         broker_groups_submit(commit->broker, &commit->topics.token, request->group_id, request);

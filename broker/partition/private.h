@@ -38,7 +38,18 @@ void producers_extend_txns(struct producers *ps, int64_t end);
 void producers_expire_guards(struct producers *ps, int64_t before_ms);
 /* Forgets all transactions; their producers go, too. */
 void producers_clear_txns(struct producers *ps);
+bool producer_is_open(const struct producer *producer, int16_t epoch); /* `producer` may be NULL */
 
+/* ---- producers: between producer_admit.c and the others ---- */
+
+void producers_expire_senders(struct producers *ps, int64_t before_ms);
+/* A marker of the producer was appended. */
+void producer_end_reuse(struct producers *ps, int64_t producer_id);
+/* Has a stored batch of this epoch used the first sequence of this transactional batch? */
+bool producer_goes_back(const struct producer *producer, const struct producer_batch *batch);
+/* The stored batch with the same epoch and sequences, or NULL. */
+const struct producer_batch *producer_find_duplicate(const struct producer *producer,
+                                                     const struct producer_batch *batch);
 struct producer *producer_find(const struct producers *ps, int64_t id);
 struct producer *producer_find_or_add(struct producers *ps, int64_t id);
 void producer_forget(struct producers *ps, struct producer *producer);

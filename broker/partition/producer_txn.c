@@ -52,7 +52,7 @@ static void drop_guard(struct producers *ps, int64_t producer_id)
     mem_free(map_remove(&ps->guards, MAP_KEY(producer_id)));
 }
 
-static bool is_open(const struct producer *producer, int16_t epoch)
+bool producer_is_open(const struct producer *producer, int16_t epoch)
 {
     return producer != NULL && producer->txn != NULL && producer->epoch == epoch;
 }
@@ -60,7 +60,7 @@ static bool is_open(const struct producer *producer, int16_t epoch)
 uint64_t producer_guard(struct producers *ps, const struct producer_batch *batch, bool v2,
                         int64_t now_ms)
 {
-    if (is_open(producer_find(ps, batch->producer_id), batch->producer_epoch)) {
+    if (producer_is_open(producer_find(ps, batch->producer_id), batch->producer_epoch)) {
         return PRODUCER_GUARD_NONE;
     }
     struct producer_guard *g = guard_of(ps, batch->producer_id);
@@ -111,7 +111,7 @@ enum err producer_check_txn(const struct producers *ps, const struct producer *p
     if (!batch->transactional) {
         return producer != NULL && producer->txn != NULL ? ERR_INVALID_TXN_STATE : ERR_NONE;
     }
-    if (is_open(producer, batch->producer_epoch)) {
+    if (producer_is_open(producer, batch->producer_epoch)) {
         return ERR_NONE;
     }
     const struct producer_guard *g = guard_of(ps, batch->producer_id);
@@ -131,7 +131,7 @@ enum err producer_check_offsets(const struct producers *ps, const struct produce
     if (producer != NULL && batch->producer_epoch < producer->epoch) {
         return ERR_INVALID_PRODUCER_EPOCH;
     }
-    return is_open(producer, batch->producer_epoch)
+    return producer_is_open(producer, batch->producer_epoch)
                ? ERR_NONE
                : check_guard(guard_of(ps, batch->producer_id), guard);
 }
@@ -272,6 +272,7 @@ void producer_end(struct producers *ps, const struct producer_marker *marker, in
     struct producer_txn *txn = producer->txn;
     txns->end = max_i64(txns->end, marker->offset + 1);
     end_guard(ps, marker);
+    producer_end_reuse(ps, marker->producer_id);
     if (marker->producer_epoch > producer->epoch) {
         producer->marker_began_epoch = producer->epoch >= 0;
         producer->epoch = marker->producer_epoch;

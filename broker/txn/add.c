@@ -20,6 +20,7 @@ static enum err check(const struct txn_shard *shard, const struct txn_request *r
     if (t == NULL) {
         return ERR_INVALID_PRODUCER_ID_MAPPING;
     }
+    TRY(txn_note_connection(shard, t, rq));
     if (txn_is_busy(t)) {
         return ERR_CONCURRENT_TRANSACTIONS;
     }

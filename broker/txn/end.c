@@ -90,15 +90,23 @@ static bool is_repeated(const struct txn_data *known, const struct txn_request *
     return known->v2 && (next_epoch || next_id);
 }
 
-static int decide_first(const struct txn *t, const struct txn_request *rq)
+static int decide_first(const struct txn_shard *shard, struct txn *t, const struct txn_request *rq)
 {
+    TRY(txn_note_connection(shard, t, rq));
     if (t->data.producer_id != rq->producer_id) {
         return txn_other_producer_error(t, rq);
     }
     if (t->data.producer_epoch != rq->producer_epoch) {
         return ERR_PRODUCER_FENCED;
     }
-    return txn_is_busy(t) ? ERR_CONCURRENT_TRANSACTIONS : FIRST[t->data.state][rq->commit];
+    if (txn_is_busy(t)) {
+        return ERR_CONCURRENT_TRANSACTIONS;
+    }
+    /* An abort cancels the retry of AddPartitionsToTxn, so the transaction may not have begun here.
+     * Other clients may mean the transaction that was committed, and must learn of that. */
+    bool aborts_nothing =
+        !rq->commit && rq->origin.finishes_commits && t->data.state != TXN_STATE_ONGOING;
+    return aborts_nothing ? ERR_NONE : FIRST[t->data.state][rq->commit];
 }
 
 static int decide_second(const struct txn *t, const struct txn_request *rq)
@@ -126,7 +134,7 @@ void txn_shard_end(struct txn_shard *shard, const struct txn_request *rq, struct
         txn_refuse(&s, rq, error == ERR_NONE ? ERR_INVALID_PRODUCER_ID_MAPPING : error);
         return;
     }
-    int outcome = rq->v2 ? decide_second(t, rq) : decide_first(t, rq);
+    int outcome = rq->v2 ? decide_second(t, rq) : decide_first(shard, t, rq);
     if (outcome == ENDS) {
         struct ending how = {.rq = rq,
                              .state =

@@ -7,6 +7,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "broker/txn/txn.h"
+#include "proto/kafka/sender.h"
 
 enum {
     /* The last epoch of a producer id is kept for the end of its last transaction, so one before it
@@ -39,6 +40,7 @@ struct txn {
     struct txn_data data;
     struct txn_change *change; /* on its way, or NULL */
     uint64_t marker_id;        /* Prepare*: of its markers; else 0 */
+    struct sender newest;      /* the connection that its producer uses */
     int64_t open_since_ms;     /* Ongoing: monotonic clock */
     struct list in_open;       /* of shard->open while Ongoing */
     struct list in_decided;    /* of shard->decided while Prepare* */
@@ -94,6 +96,9 @@ void txn_forget(struct txn_shard *shard, struct txn *t);
 bool txn_is_busy(const struct txn *t);
 /* The error for a request that names another producer id than the current one. */
 enum err txn_other_producer_error(const struct txn *t, const struct txn_request *rq) MUST_USE;
+/* Applies the rule of proto/kafka/sender.h. Errors: NETWORK_EXCEPTION. */
+enum err txn_note_connection(const struct txn_shard *shard, struct txn *t,
+                             const struct txn_request *rq) MUST_USE;
 /* Its list and its clock follow its state. */
 void txn_settle(struct txn_shard *shard, struct txn *t, int64_t open_since_ms);
 

@@ -71,6 +71,20 @@ enum err txn_other_producer_error(const struct txn *t, const struct txn_request 
     return is_retired ? ERR_PRODUCER_FENCED : ERR_INVALID_PRODUCER_ID_MAPPING;
 }
 
+enum err txn_note_connection(const struct txn_shard *shard, struct txn *t,
+                             const struct txn_request *rq)
+{
+    struct sender request = {rq->producer_id, rq->origin.connection, rq->producer_epoch};
+    if (rq->v2 || request.connection == 0 || rq->producer_id != t->data.producer_id ||
+        rq->producer_epoch != t->data.producer_epoch) {
+        return ERR_NONE;
+    }
+    bool began_elsewhere =
+        t->data.state == TXN_STATE_ONGOING && !sender_is_known(&t->newest, request);
+    return sender_note(&t->newest, request,
+                       began_elsewhere && rq->origin.retries ? shard->config.first_connection : 0);
+}
+
 void txn_settle(struct txn_shard *shard, struct txn *t, int64_t open_since_ms)
 {
     list_remove(&t->in_decided);

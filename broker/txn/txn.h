@@ -84,6 +84,7 @@ struct txn_config {
     int16_t level;                /* the finalized transaction.version */
     int64_t (*new_id)(void *arg); /* a producer id nobody has had; −1: none at hand, ask later */
     void *new_id_arg;
+    uint64_t first_connection; /* the first that was accepted after the shard's election */
 };
 
 /* Kafka's defaults, level 2, no producer ids. */
@@ -150,6 +151,13 @@ void txn_shard_set_level(struct txn_shard *shard, int16_t level);
 
 /* ---- events ---- */
 
+/* Where a client's request came from. */
+struct txn_origin {
+    uint64_t connection;   /* its number, see proto/kafka/sender.h; 0: unknown */
+    bool retries;          /* HABIT_RETRIES_TXN_REQUESTS */
+    bool finishes_commits; /* HABIT_FINISHES_COMMITS */
+};
+
 struct txn_request {
     void *token;     /* the driver's name of the request, given back in the reply */
     struct slice id; /* the transactional id, not empty */
@@ -159,7 +167,8 @@ struct txn_request {
     int32_t timeout_ms;                     /* init */
     const struct txn_partition *partitions; /* add; at least one */
     size_t partitions_count;
-    bool commit; /* end: false aborts */
+    bool commit;              /* end: false aborts */
+    struct txn_origin origin; /* add, end */
 };
 
 /* InitProducerId; producer_id −1: the client names none. A transaction that is open is aborted, and
@@ -171,7 +180,8 @@ void txn_shard_init(struct txn_shard *shard, const struct txn_request *request, 
                     struct txn_effects *out);
 
 /* AddPartitionsToTxn, AddOffsetsToTxn: all of the partitions or none.
- * Errors: as above, INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS. */
+ * Errors: as above, INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS,
+ * NETWORK_EXCEPTION (the request may be a delayed one). */
 void txn_shard_add(struct txn_shard *shard, const struct txn_request *request, struct txn_time now,
                    struct txn_effects *out);
 

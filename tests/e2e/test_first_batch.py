@@ -116,7 +116,7 @@ def a_forgotten_producer_begins_anywhere(cluster: Cluster) -> None:
     writer = Writer(cluster)
     assert writer.send(0) == RETRY
     writer.make_leader()
-    assert writer.send(5) == Error.NONE
+    assert [writer.send(5), writer.send(5)] == [RETRY, Error.NONE]
 
 
 @case
@@ -134,7 +134,8 @@ def batches_of_a_forgotten_producer_stay_in_order(cluster: Cluster) -> None:
     writer = Writer(cluster)
     assert writer.send(5) == RETRY
     writer.make_leader()
-    assert [writer.send(6), writer.send(5), writer.send(6)] == [RETRY, Error.NONE, Error.NONE]
+    assert [writer.send(6), writer.send(5), writer.send(6)] == [RETRY] * 3
+    assert [writer.send(5), writer.send(6)] == [Error.NONE] * 2
 
 
 @case

@@ -1,0 +1,197 @@
+/* Delayed, overtaking and renumbered batches; see producer_admit.h. */
+#include "broker/partition/producer_admit.h"
+
+#include "base/mem.h"
+#include "broker/partition/private.h"
+#include "proto/kafka/sender.h"
+
+/* A partition keeps so many more senders than it has producers. Any client can invent an id. */
+enum { UNKNOWN_SENDERS_MAX = 1024 };
+
+/* What a leader has seen of a producer's requests, in ps->senders. */
+struct producer_sender {
+    int64_t producer_id; /* the key */
+    struct sender newest;
+    int64_t last_used_ms;
+    int32_t refused_from; /* the first sequences that is_second_copy() has seen; 0: none */
+    int32_t refused_to;
+    bool may_reuse; /* see admit_reuse() */
+};
+
+static struct producer_sender *find_sender(const struct producers *ps, int64_t producer_id)
+{
+    return map_get(&ps->senders, MAP_KEY(producer_id));
+}
+
+/* NULL: the producer is unknown, and the partition has too many such senders. */
+static struct producer_sender *use_sender(struct producers *ps, const struct producer_request *rq)
+{
+    int64_t id = rq->batch->producer_id;
+    struct producer_sender *sender = find_sender(ps, id);
+    if (sender == NULL) {
+        if (ps->senders.count >= ps->by_id.count + UNKNOWN_SENDERS_MAX &&
+            producer_find(ps, id) == NULL) {
+            return NULL;
+        }
+        sender = MEM_NEW(struct producer_sender);
+        sender->producer_id = id;
+        map_put(&ps->senders, MAP_KEY(sender->producer_id), sender);
+    }
+    sender->last_used_ms = rq->leader.now_ms;
+    return sender;
+}
+
+void producers_expire_senders(struct producers *ps, int64_t before_ms)
+{
+    size_t at = 0;
+    for (struct producer_sender *sender; (sender = map_next(&ps->senders, &at)) != NULL;) {
+        if (sender->last_used_ms < before_ms) {
+            mem_free(map_remove(&ps->senders, MAP_KEY(sender->producer_id)));
+        }
+    }
+}
+
+void producer_end_reuse(struct producers *ps, int64_t producer_id)
+{
+    struct producer_sender *sender = find_sender(ps, producer_id);
+    if (sender != NULL) {
+        sender->may_reuse = false;
+    }
+}
+
+/* ---- delayed requests ---- */
+
+/* Do the stored batches have the timestamps that their producer has sent? */
+static bool knows_timestamps(const struct producer *p)
+{
+    for (int i = 0; i < p->batches_count; i++) {
+        if (p->batches[i].timestamps_unknown) {
+            return false;
+        }
+    }
+    return p->batches_count > 0;
+}
+
+/* The producer's open transaction began at an earlier leader, so its newest connection is unknown.
+ * A reconnect for each partition that moves would stall it, so a batch is suspect only if it is
+ * older than the last stored one. */
+static bool may_have_left(const struct producer *p, const struct producer_request *rq)
+{
+    const struct producer_batch *batch = rq->batch;
+    if (!rq->origin.retries || !producer_is_open(p, batch->producer_epoch) ||
+        p->txn->first_offset >= rq->leader.epoch_start_offset) {
+        return false;
+    }
+    return batch->first_sequence < 0 || (knows_timestamps(p) && !producer_goes_back(p, batch) &&
+                                         batch->timestamp_ms < p->timestamp_ms);
+}
+
+enum err producer_note_connection(struct producers *ps, const struct producer_request *rq)
+{
+    const struct producer_batch *batch = rq->batch;
+    if (rq->origin.connection == 0) {
+        return ERR_NONE;
+    }
+    const struct producer *p = producer_find(ps, batch->producer_id);
+    bool is_fenced = p != NULL && batch->producer_epoch < p->epoch;
+    struct producer_sender *sender = is_fenced ? NULL : use_sender(ps, rq);
+    if (sender == NULL) {
+        return ERR_NONE;
+    }
+    struct sender request = {batch->producer_id, rq->origin.connection, batch->producer_epoch};
+    return sender_note(&sender->newest, request,
+                       may_have_left(p, rq) ? rq->leader.epoch_start_connection : 0);
+}
+
+/* ---- sequences that are used again ---- */
+
+/* A client retries only the batches of its open transaction. But after an abort, librdkafka and
+ * KafkaJS give new records the sequences of all batches that had no acknowledgement. */
+static bool reuses_sequence(const struct producer *p, const struct producer_request *rq)
+{
+    if (rq->origin.connection == 0 || p == NULL || !producer_goes_back(p, rq->batch)) {
+        return false;
+    }
+    const struct producer_batch *stored = producer_find_duplicate(p, rq->batch);
+    if (stored == NULL || p->txn == NULL || stored->first_offset < p->txn->first_offset) {
+        return true;
+    }
+    /* A delayed batch of the aborted transaction may have been stored in this one. */
+    return rq->origin.keeps_timestamps && knows_timestamps(p) &&
+           stored->timestamp_ms != rq->batch->timestamp_ms;
+}
+
+/* A client that cannot raise its epoch would never get past this sequence. So its batch is refused
+ * as a delayed one, and the copy on a new connection is stored. A marker ends that permission. */
+static enum err admit_reuse(struct producers *ps, const struct producer *p,
+                            const struct producer_request *rq)
+{
+    if (rq->origin.raises_epoch) {
+        return ERR_UNKNOWN_PRODUCER_ID;
+    }
+    if (p->txn != NULL) {
+        return ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+    }
+    TRY(producer_check_txn(ps, p, rq->batch, rq->guard));
+    struct producer_sender *sender = use_sender(ps, rq);
+    if (sender->may_reuse) {
+        return ERR_NONE;
+    }
+    sender->may_reuse = true;
+    sender->newest = (struct sender){p->id, rq->leader.next_connection, p->epoch};
+    return ERR_NETWORK_EXCEPTION;
+}
+
+/* ---- batches that overtake ---- */
+
+/* Notes the first copy of a batch. */
+static bool is_second_copy(struct producers *ps, const struct producer_request *rq)
+{
+    struct producer_sender *sender = use_sender(ps, rq);
+    int32_t sequence = rq->batch->first_sequence;
+    if (sender == NULL || (sequence >= sender->refused_from && sequence <= sender->refused_to)) {
+        return true;
+    }
+    if (sender->refused_from == 0 || sequence < sender->refused_from) {
+        sender->refused_from = sequence;
+    }
+    sender->refused_to = (int32_t)max_i64(sender->refused_to, sequence);
+    return false;
+}
+
+/* The partition has no batch of the producer. If the sequence is above 0, either the producer was
+ * forgotten, or an earlier batch is still to come. After a retriable error a client sends its
+ * oldest batch first. So the batch is refused once, and its second copy is stored. */
+static enum err admit_first(struct producers *ps, const struct producer_request *rq)
+{
+    bool may_overtake =
+        rq->batch->first_sequence > 0 && rq->origin.retries && !is_second_copy(ps, rq);
+    if (rq->origin.needs_predecessor) {
+        return ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+    }
+    if (may_overtake) {
+        return ERR_NOT_LEADER_OR_FOLLOWER;
+    }
+    struct producer_sender *sender = find_sender(ps, rq->batch->producer_id);
+    if (sender != NULL && sender->newest.connection == 0) {
+        mem_free(map_remove(&ps->senders, MAP_KEY(sender->producer_id)));
+    } else if (sender != NULL) {
+        sender->refused_from = sender->refused_to = 0;
+    }
+    return ERR_NONE;
+}
+
+enum err producer_admit(struct producers *ps, const struct producer_request *rq,
+                        const struct producer_batch **known)
+{
+    const struct producer *p = producer_find(ps, rq->batch->producer_id);
+    *known = NULL;
+    TRY(reuses_sequence(p, rq) ? admit_reuse(ps, p, rq)
+                               : producer_check(ps, rq->batch, rq->guard, known));
+    if (p == NULL || p->batches_count == 0) {
+        return admit_first(ps, rq);
+    }
+    /* Its sequence may only seem to follow: the last stored batch is of an ended transaction. */
+    bool begins_txn = rq->origin.connection != 0 && p->txn == NULL;
+    return begins_txn && rq->origin.needs_predecessor ? ERR_OUT_OF_ORDER_SEQUENCE_NUMBER : ERR_NONE;
+}
