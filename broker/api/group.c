@@ -1,6 +1,7 @@
 /* The group APIs: find the shard, give it the request; queries are answered at once. */
 #include "broker/api/api.h"
 #include "broker/api/operations.h"
+#include "broker/clients/client.h"
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/matcher.h"
 #include "metadata/settings/rows.h"
@@ -165,7 +166,16 @@ void broker_api_offset_fetch(void *broker, struct net_request *req)
             fetch_group(broker, req, &request->groups[i], &response.groups[i]);
         }
     }
-    net_reply(req, &response);
+    /* After that error librdkafka's consumer never reads its partitions, and its admin client
+     * crashes. After a close the consumer retries at the new coordinator. */
+    int16_t error =
+        response.groups_count == 1 ? response.groups[0].error_code : response.error_code;
+    if (error == ERR_NOT_COORDINATOR &&
+        broker_client_has(broker, req->conn, HABIT_DROPS_OFFSET_FETCH)) {
+        net_request_close(req);
+    } else {
+        net_reply(req, &response);
+    }
 }
 
 void broker_api_describe_groups(void *arg, struct net_request *req)

@@ -5,8 +5,10 @@
 #include <stdio.h>
 
 enum {
+    READS_ANY_LOG = HABIT_SORTS_ABORTED | HABIT_PASSES_EMPTY,
     LIBRDKAFKA = HABIT_SEEKS_LEADER_LATE | HABIT_CACHES_COORDINATOR | HABIT_RETRIES_TXN_REQUESTS |
-                 HABIT_RAISES_EPOCH | HABIT_KEEPS_TIMESTAMPS,
+                 HABIT_RAISES_EPOCH | HABIT_KEEPS_TIMESTAMPS | HABIT_DROPS_OFFSET_FETCH |
+                 READS_ANY_LOG,
     LIBRDKAFKA_2 = HABIT_FINISHES_COMMITS
 };
 
@@ -24,11 +26,11 @@ static const struct {
     {.name = "confluent-kafka-go", .version = "[2-9].*", .habits = LIBRDKAFKA_2},
     {.version = "*rdkafka-[2-9].*", .habits = LIBRDKAFKA_2},
     {.version = "*librdkafka-v[2-9].*", .habits = LIBRDKAFKA_2}, /* Karafka */
-    {.name = "apache-kafka-java", .habits = HABIT_RETRIES_TXN_REQUESTS},
-    {.name = "kgo", .habits = HABIT_RETRIES_TXN_REQUESTS}, /* franz-go */
-    {.name = "sarama", .habits = HABIT_RETRIES_TXN_REQUESTS},
-    {.name = "kafka-python", .habits = HABIT_RETRIES_TXN_REQUESTS},
-    {.client_id = "aiokafka-*", .habits = HABIT_RETRIES_TXN_REQUESTS},
+    {.name = "apache-kafka-java", .habits = HABIT_RETRIES_TXN_REQUESTS | READS_ANY_LOG},
+    {.name = "kgo", .habits = HABIT_RETRIES_TXN_REQUESTS | READS_ANY_LOG}, /* franz-go */
+    {.name = "sarama", .habits = HABIT_RETRIES_TXN_REQUESTS | READS_ANY_LOG},
+    {.name = "kafka-python", .habits = HABIT_RETRIES_TXN_REQUESTS | HABIT_SORTS_ABORTED},
+    {.client_id = "aiokafka-*", .habits = HABIT_RETRIES_TXN_REQUESTS | HABIT_SORTS_ABORTED},
 };
 
 static bool matches(const char *pattern, struct slice text)

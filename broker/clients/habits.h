@@ -22,6 +22,12 @@ enum client_habit {
     HABIT_KEEPS_TIMESTAMPS = 1 << 4,
     /* It never aborts a transaction whose commit has no response yet. librdkafka 1.x does. */
     HABIT_FINISHES_COMMITS = 1 << 5,
+    /* Its consumer gives up its partitions if OffsetFetch gets NOT_COORDINATOR. */
+    HABIT_DROPS_OFFSET_FETCH = 1 << 8,
+    /* It sorts the aborted transactions of a Fetch response. KafkaJS does not. */
+    HABIT_SORTS_ABORTED = 1 << 9,
+    /* It reads past any batch without records. kafka-go, aiokafka and kafka-python do not. */
+    HABIT_PASSES_EMPTY = 1 << 10,
 };
 
 /* A set of enum client_habit. The name and version are those of KIP-511. Each may be null. */

@@ -55,6 +55,9 @@ size_t broker_groups_count(const struct broker_groups *groups);
 
 /* ---- news from the metadata ---- */
 
+/* Before broker_groups_publish(): the topic has more partitions in the new image. */
+void broker_groups_topic_grew(struct broker_groups *groups, const struct metadata_topic *before);
+
 /* There is a new image; topics_changed as in group_shard_set_image(). */
 void broker_groups_publish(struct broker_groups *groups, bool topics_changed);
 

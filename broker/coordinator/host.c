@@ -140,6 +140,7 @@ void shard_hosts_add(struct shard_hosts *hosts, struct shard_host *host, struct 
                                     .append_done = on_append_done,
                                     .arg = host,
                                     .alone_max = hosts->type->alone_max,
+                                    .outlives_epoch = hosts->type->outlives_epoch,
                                     .loading_bytes = &hosts->loading_bytes};
     host->hosts = hosts;
     host->partition = r->index;

@@ -27,7 +27,8 @@ struct shard_event {
 struct shard_type {
     const char *name; /* in the broker's log */
     const char *topic;
-    int16_t alone_max; /* see struct state_log_owner */
+    int16_t alone_max; /* these two as in struct state_log_owner */
+    bool outlives_epoch;
     size_t effects_size;
     enum err (*replay)(struct shard_host *host, const struct wire_batch *batch,
                        const struct wire_record *record);

@@ -22,6 +22,7 @@ struct state_log_owner {
     void *arg;
     /* Only the last record of a key is replayed when its key's type is at most this one. */
     int16_t alone_max;
+    bool outlives_epoch; /* it stays open if this broker leads the next epoch too */
     /* The bytes of log that are being loaded. Logs that share it share a limit; may be NULL. */
     int64_t *loading_bytes;
 };

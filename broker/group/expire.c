@@ -111,15 +111,20 @@ static bool may_have_offsets(const struct group *g)
     return g->state != GROUP_STATE_DEAD && group_type_of(g)->has_offsets;
 }
 
+void group_expire_note(struct step *s, struct group *g)
+{
+    if (may_have_offsets(g)) {
+        (void)check_offsets(s, g, NULL);
+    }
+}
+
 void group_expire_loaded(struct step *s)
 {
     struct tombstones t = {.s = s};
     size_t at = 0;
     for (struct group *g; (g = map_next(&s->shard->groups, &at)) != NULL;) {
         group_orphans_remove(&t, g);
-        if (may_have_offsets(g)) {
-            (void)check_offsets(s, g, NULL);
-        }
+        group_expire_note(s, g);
     }
     group_tombstones_finish(&t);
     schedule(s, s->shard->config.offsets_retention_check_ms);

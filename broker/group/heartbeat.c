@@ -63,6 +63,7 @@ void group_member_session_expired(struct step *s, struct group_member *m)
     case GROUP_STATE_DEAD:
         UNREACHABLE();
     }
+    group_rebalance_store_removal(s, g);
 }
 
 void group_pending_member_expired(struct step *s, struct group_pending_member *p)

@@ -60,6 +60,7 @@ static void leave(struct step *s, const struct group_request *rq, struct group *
     group_reply_now(s, rq, group_leavers_answer(rq, &who, arena));
     if (anybody) {
         rebalance_the_rest(s, g);
+        group_rebalance_store_removal(s, g);
     }
 }
 

@@ -62,4 +62,5 @@ void group_append_classic(struct group *g, struct group_pending_append *p)
         p->group_id = arena_dup(&p->arena, g->id);
     }
     group_append_record(p, group_records_group(g, &p->arena));
+    g->has_unwritten_removal = false;
 }

@@ -74,6 +74,7 @@ void group_member_remove(struct step *s, struct group_member *m)
         map_remove(&g->statics, m->instance_id);
     }
     group_protocols_count(g, m->protocols, -1);
+    g->has_unwritten_removal |= !m->is_new;
     if (g->leader == m) {
         size_t at = 0;
         g->leader = map_next(&g->members, &at);

@@ -15,6 +15,7 @@
  * after five minutes. */
 #include "broker/group/private.h"
 #include "broker/group/records.h"
+#include "metadata/way_back.h"
 
 /* The longest rebalance timeout of the members; at least 1 ms, so that a phase put off again and
  * again moves with time. */
@@ -133,6 +134,37 @@ void group_rebalance_prepare_or_complete(struct step *s, struct group *g, const 
     } else {
         group_rebalance_prepare(s, g, reason);
     }
+}
+
+static void removal_settled(struct step *s, struct group_pending_append *p, enum err error)
+{
+    struct group *g = group_find(s->shard, p->group_id);
+    if (g != NULL && error != ERR_NONE) {
+        group_lost_keep(g, p);
+    }
+    if (g != NULL && g->removal_append_id == p->id) {
+        g->removal_append_id = 0;
+        group_rebalance_store_removal(s, g);
+    }
+}
+
+/* Without this record the next coordinator would load the removed member, and wait for it. One is
+ * in flight at a time, since each has the whole group. Apache Kafka may load it as stable. */
+void group_rebalance_store_removal(struct step *s, struct group *g)
+{
+    const struct metadata_image *image = s->shard->image;
+    if (!g->has_unwritten_removal || g->removal_append_id != 0 ||
+        g->state != GROUP_STATE_PREPARING_REBALANCE || g->previous == GROUP_STATE_EMPTY ||
+        (image != NULL && metadata_can_return_to_kafka(image))) {
+        return;
+    }
+    g->is_leaderless = true;
+    struct group_pending_append *p = group_append_new(s->shard);
+    p->settled = removal_settled;
+    group_append_classic(g, p);
+    group_append_submit(s, p);
+    g->persisted = true;
+    g->removal_append_id = p->id;
 }
 
 /* ---- its end ---- */
@@ -275,4 +307,5 @@ void group_rebalance_sync_timer(struct step *s, struct group *g)
         }
     }
     group_rebalance_prepare(s, g, "members did not send SyncGroup");
+    group_rebalance_store_removal(s, g);
 }

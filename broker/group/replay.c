@@ -174,6 +174,8 @@ enum err group_replay_record(struct group_shard *shard, int64_t producer_id, uin
     } else if (error == ERR_NONE && key.kind == GROUP_KEY_OFFSET) {
         if (!slice_is_null(record.value)) {
             displace_skipped(shard, key.group, NULL);
+        } else {
+            group_added_note_tombstone(shard, &key);
         }
         if (producer_id >= 0 && !slice_is_null(record.value)) {
             error = group_txn_hold(shard, producer_id, sequence, record);

@@ -13,6 +13,7 @@ void group_append_mark_pending(struct group_pending_append *p, int change)
             struct group_offset *o = group_offset_find_or_create(g, key.topic, key.partition);
             ASSERT(change > 0 || o->pending > 0);
             o->pending += (uint32_t)change;
+            o->in_txn += p->effect.producer_id >= 0 ? (uint32_t)change : 0;
         }
     }
 }

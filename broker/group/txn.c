@@ -44,7 +44,9 @@ enum err group_txn_hold(struct group_shard *shard, int64_t producer_id, uint64_t
         r->value = group_own(record.value);
         list_add_tail(&t->records, &r->node);
         struct group *g = group_find_or_create(shard, key.group);
-        group_offset_find_or_create(g, key.topic, key.partition)->pending++;
+        struct group_offset *o = group_offset_find_or_create(g, key.topic, key.partition);
+        o->pending++;
+        o->in_txn++;
     }
     arena_fini(&arena);
     return error;
@@ -62,6 +64,7 @@ static void release(struct group_shard *shard, struct group_txn_record *r, bool 
     struct group_offset *o = group_offset_find(g, key.topic, key.partition);
     ASSERT(o->pending > 0);
     o->pending--;
+    o->in_txn--;
     if (commit) {
         error = group_offset_replay(g, &key, r->sequence, r->value);
         ASSERT(error == ERR_NONE);

@@ -70,6 +70,7 @@ static void verify_offsets(const struct group *g, size_t *committed)
         size_t o_at = 0;
         for (const struct group_offset *o; (o = map_next(&t->offsets, &o_at)) != NULL;) {
             ASSERT(group_offset_exists(o));
+            ASSERT(o->in_txn <= o->pending);
             *committed += o->committed;
         }
     }

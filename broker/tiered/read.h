@@ -58,6 +58,17 @@ struct tiered_read {
 enum err tiered_read(struct replica *r, const struct tiered_read *read,
                      struct store_read *out) MUST_USE;
 
+/* Offsets without records, up to the end of what a consumer can read. */
+struct tiered_gap {
+    int64_t offset;
+    int64_t end_offset;
+    int32_t leader_epoch;
+    bool needs_record; /* as above */
+};
+
+/* One batch in memory that moves a client behind the gap, also in a local log. */
+struct store_read tiered_gap_piece(const struct tiered_gap *gap);
+
 /* The memory that the pieces of a response hold. */
 struct tiered_held {
     size_t block_bytes; /* in the cache */

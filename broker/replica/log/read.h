@@ -38,11 +38,12 @@ struct replica_read {
     struct store_read_query query;
     /* Out, unless NULL: the struct store_aborted_txn that a read_committed consumer needs. */
     struct buf *aborted;
-    bool avoids_placeholders; /* store/log/placeholders.h, with the next two */
+    bool avoids_placeholders; /* store/log/placeholders.h, with the next three */
     bool is_gapless;
     bool needs_record;
-    bool is_cut;   /* out: the piece ends at a placeholder, although more could be read */
-    bool verifies; /* store_log_read_verified() */
+    unsigned fails_on; /* enum store_empty */
+    bool is_cut;       /* out: the piece ends at a placeholder, although more could be read */
+    bool verifies;     /* store_log_read_verified() */
     bool urgent;
     net_fn *ready;
     void *arg;

@@ -102,6 +102,53 @@ enum err store_log_avoid_placeholders(struct store_log *log, bool needs_record,
     return e == ERR_CORRUPT ? ERR_NONE : e;
 }
 
+static enum err find_empty(struct narrowing *n, struct walk *walk, unsigned kinds,
+                           struct store_read_query *query)
+{
+    uint32_t from = walk->position;
+    int64_t run_start = -1;
+    struct store_batch batch;
+    bool got = false;
+    TRY(walk_next(walk, &batch, &got));
+    while (walk->position - from < query->max_bytes) {
+        if (n->log->nowait && ++n->lookups > NOWAIT_LOOKUPS_MAX) {
+            return ERR_WOULD_BLOCK;
+        }
+        TRY(walk_next(walk, &batch, &got));
+        if (!got || batch.last_offset >= n->end_offset) {
+            break;
+        }
+        bool is_marker = (batch.attributes & WIRE_BATCH_CONTROL) != 0;
+        unsigned kind =
+            (run_start >= 0 ? STORE_EMPTY_RUN : 0) | (is_marker ? STORE_EMPTY_MARKER : 0);
+        run_start = batch.record_count != 0 ? -1 : run_start >= 0 ? run_start : batch.base_offset;
+        if (run_start >= 0 && (kinds & kind) != 0) {
+            query->end_offset = run_start;
+            break;
+        }
+    }
+    return ERR_NONE;
+}
+
+enum err store_log_avoid_empty(struct store_log *log, unsigned kinds,
+                               struct store_read_query *query)
+{
+    if (kinds == 0 || log->offline || query->offset < log->start) {
+        return ERR_NONE;
+    }
+    struct narrowing n = {log, query->end_offset, 0};
+    struct place first;
+    struct walk walk;
+    bool found = false;
+    enum err e = next_batch(&n, query->offset, &first, &found);
+    if (e == ERR_NONE && found && first.last_offset + 1 < n.end_offset) {
+        TRY(walk_segment(&walk, log, &log->segments[first.segment], first.position));
+        e = find_empty(&n, &walk, kinds, query);
+        walk_end(&walk);
+    }
+    return e == ERR_CORRUPT ? ERR_NONE : e;
+}
+
 static bool has_epoch_start(const struct store_log *log, int64_t after, int64_t before)
 {
     const struct epochs *epochs = log_batch_epochs(log);

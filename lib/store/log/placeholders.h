@@ -24,4 +24,16 @@ enum err store_log_avoid_placeholders(struct store_log *log, bool needs_record,
 enum err store_log_avoid_fillers(struct store_log *log, bool needs_record,
                                  struct store_read_query *query) MUST_USE;
 
+/* Compaction also keeps empty batches for their producers' state. They may be anywhere, and there
+ * may be thousands, so only a client that would fail on them gets shorter pieces. */
+enum store_empty {
+    STORE_EMPTY_RUN = 1 << 0,    /* two in a row: kafka-go */
+    STORE_EMPTY_MARKER = 1 << 1, /* aiokafka and kafka-python, with read_committed */
+};
+
+/* After store_log_avoid_placeholders(): ends the query before the first of these kinds that follows
+ * its first batch. This reads the headers of the whole piece, unless `kinds` is 0. */
+enum err store_log_avoid_empty(struct store_log *log, unsigned kinds,
+                               struct store_read_query *query) MUST_USE;
+
 #endif

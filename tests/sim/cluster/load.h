@@ -6,6 +6,7 @@
  *
  *     topic    topic=NAME partitions=N [replicas=N] [until=MS] [CONFIG=VALUE…]   makes sure that
  *              it exists, and deletes it at that time
+ *     grow     topic=NAME partitions=N      adds partitions until it has so many
  *     produce  topic=NAME [every=TIMES] [batch=N] [size=N] [large=N] [codec=NAME|any]
  *              [timestamps=0] [last=1]   idempotent, acks=all, 5 requests in flight; with keys
  *              in a compacted topic. large: one record a batch, of up to N bytes; last: one
@@ -144,6 +145,7 @@ int64_t sim_load_int(const struct sim_load *load, const char *key, int64_t other
 int64_t sim_load_draw_ms(struct sim_worker *w, const char *key, const char *otherwise);
 
 extern const struct sim_load_kind sim_load_topic;
+extern const struct sim_load_kind sim_load_grow;
 extern const struct sim_load_kind sim_load_produce;
 extern const struct sim_load_kind sim_load_acks1;
 extern const struct sim_load_kind sim_load_probe;

@@ -4,11 +4,12 @@
 #include "tests/sim/cluster/load.h"
 
 static const struct sim_load_kind *const kinds[] = {
-    &sim_load_topic,  &sim_load_produce,  &sim_load_consume, &sim_load_group,    &sim_load_admin,
-    &sim_load_quorum, &sim_load_reassign, &sim_load_retire,  &sim_load_trim,     &sim_load_cgroup,
-    &sim_load_elect,  &sim_load_txn,      &sim_load_feature, &sim_load_logdirs,  &sim_load_acks1,
-    &sim_load_queue,  &sim_load_tier,     &sim_load_audit,   &sim_load_config,   &sim_load_probe,
-    &sim_load_clone,  &sim_load_lose,     &sim_load_restore, &sim_load_operator, &sim_load_recover,
+    &sim_load_topic,   &sim_load_grow,   &sim_load_produce,  &sim_load_consume, &sim_load_group,
+    &sim_load_admin,   &sim_load_quorum, &sim_load_reassign, &sim_load_retire,  &sim_load_trim,
+    &sim_load_cgroup,  &sim_load_elect,  &sim_load_txn,      &sim_load_feature, &sim_load_logdirs,
+    &sim_load_acks1,   &sim_load_queue,  &sim_load_tier,     &sim_load_audit,   &sim_load_config,
+    &sim_load_probe,   &sim_load_clone,  &sim_load_lose,     &sim_load_restore, &sim_load_operator,
+    &sim_load_recover,
 };
 
 /* Words of an order `load CLIENT KIND KEY=VALUE…`. */

@@ -56,8 +56,7 @@ START_TEST(loading_shard_sends_away)
     ck_assert_int_eq(fix_leave(f, who), ERR_COORDINATOR_LOAD_IN_PROGRESS);
     ck_assert_int_eq(fix_commit(f, (struct fix_commit){.who = who}),
                      ERR_COORDINATOR_LOAD_IN_PROGRESS);
-    ck_assert_int_eq(fix_synced(f, fix_sync(f, who, NULL))->error_code,
-                     ERR_COORDINATOR_LOAD_IN_PROGRESS);
+    ck_assert_int_eq(fix_synced(f, fix_sync(f, who, NULL))->error_code, ERR_REBALANCE_IN_PROGRESS);
     ck_assert_int_eq(fix_fetch(f, "g", "t", 0, false), -1000 - ERR_COORDINATOR_LOAD_IN_PROGRESS);
     fix_free(f);
 }

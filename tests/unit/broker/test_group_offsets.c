@@ -64,7 +64,7 @@ START_TEST(nothing_is_true_before_it_is_committed)
     size_t t = fix_commit_send(f, (struct fix_commit){.who = SIMPLE, .offset = 2});
     ck_assert_int_eq(fix_commit_error(f, t), 999);
     ck_assert_int_eq(fix_fetch(f, "g", "t", 0, false), 1);
-    ck_assert_int_eq(fix_fetch(f, "g", "t", 0, true), -1000 - ERR_UNSTABLE_OFFSET_COMMIT);
+    ck_assert_int_eq(fix_fetch(f, "g", "t", 0, true), 1);
     ck_assert_int_eq(fix_fetch(f, "g", "t", 1, true), -1);
     fix_decide(f, ERR_NONE);
     ck_assert_int_eq(fix_commit_error(f, t), ERR_NONE);
@@ -207,12 +207,12 @@ START_TEST(old_versions_fetch_one_group)
         struct fix *f = fix_raw();
         f->shard = group_shard_new(&f->config, NULL);
         const struct wire_offset_fetch_response *r = old_fetch(f, version, false);
-        if (version < 2) {
+        ck_assert_int_eq(r->error_code, version < 2 ? 0 : ERR_COORDINATOR_LOAD_IN_PROGRESS);
+        ck_assert_int_eq(r->topics_count, version < 4);
+        if (version < 4) {
             ck_assert_int_eq(r->topics[0].partitions[0].error_code,
                              ERR_COORDINATOR_LOAD_IN_PROGRESS);
             ck_assert_int_eq(r->topics[0].partitions[0].committed_offset, -1);
-        } else {
-            ck_assert_int_eq(r->error_code, ERR_COORDINATOR_LOAD_IN_PROGRESS);
         }
         group_shard_loaded(f->shard, f->now, &f->out);
         r = old_fetch(f, version, false);

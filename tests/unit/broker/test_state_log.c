@@ -159,6 +159,21 @@ START_TEST(an_append_of_an_earlier_epoch_is_neither_written_nor_reported)
 }
 END_TEST
 
+/* Its coordinator would wait for it for ever. */
+START_TEST(an_append_of_a_log_that_outlives_its_epoch_is_written)
+{
+    start_writing();
+    writing.log.owner.outlives_epoch = true;
+    queue_append(0);
+    writing.f.r->part.state.leader_epoch++;
+    wait_for_writes(writing.f.r);
+    ck_assert_int_eq(writing.reported, 1);
+    ck_assert_int_eq(writing.results[0], ERR_NONE);
+    state_log_close(&writing.log);
+    fixture_stop(&writing.f);
+}
+END_TEST
+
 /* ---- a batch that cannot be read, on a disk that can ---- */
 
 /* It says that it is compressed, and is not. */
@@ -320,6 +335,7 @@ int main(void)
     tcase_add_test(tc, transactions_are_not_served_without_a_batch_of_their_log);
     tcase_add_test(tc, an_append_that_a_full_disk_refuses_is_reported_later);
     tcase_add_test(tc, an_append_of_an_earlier_epoch_is_neither_written_nor_reported);
+    tcase_add_test(tc, an_append_of_a_log_that_outlives_its_epoch_is_written);
     tcase_add_test(tc, large_logs_wait_for_one_another_and_small_ones_do_not);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);

@@ -195,5 +195,28 @@ START_TEST(a_lost_range_shows_no_two_empty_batches_in_a_row)
 }
 END_TEST
 
-UNIT_MAIN("placeholders", a_piece_has_the_next_records_or_the_last_batch,
+/* One leader epoch has all batches, so none is a placeholder. */
+START_TEST(only_a_run_of_empty_batches_ends_a_piece)
+{
+    for (unsigned empty = 0; empty < 1U << BATCHES; empty += 2) {
+        struct world w = begin();
+        int64_t run = 0;
+        for (int32_t offset = 0; offset < BATCHES; offset++) {
+            put_in_epoch(&w, offset, (empty >> offset & 1) != 0, 0);
+        }
+        while (run < BATCHES && (empty >> run & 3) != 3) {
+            run++;
+        }
+        struct store_read_query query = {0, BATCHES, 1 << 20, true};
+        ck_assert_int_eq(store_log_avoid_empty(w.log, STORE_EMPTY_MARKER, &query), ERR_NONE);
+        ck_assert_int_eq(query.end_offset, BATCHES);
+        ck_assert_int_eq(store_log_avoid_empty(w.log, STORE_EMPTY_RUN, &query), ERR_NONE);
+        ck_assert_int_eq(query.end_offset, run);
+        end(&w);
+    }
+}
+END_TEST
+
+UNIT_MAIN("placeholders", only_a_run_of_empty_batches_ends_a_piece,
+          a_piece_has_the_next_records_or_the_last_batch,
           a_lost_range_shows_no_two_empty_batches_in_a_row, a_long_run_is_left_to_a_thread)

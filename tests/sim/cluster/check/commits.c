@@ -6,7 +6,9 @@
 #include "base/grow.h"
 #include "broker/group/group.h"
 #include "broker/partition/partition.h"
+#include "metadata/defaults.h"
 #include "tests/sim/cluster/check/ledger.h"
+#include "tests/sim/cluster/check/state.h"
 
 /* A claim's floor, as it was last while its group's partition had that leader epoch. */
 struct past_floor {
@@ -31,12 +33,24 @@ struct commit {
     int64_t over; /* 0: not yet */
     bool must_fail;
     bool refused;
+    bool acknowledged;
     const struct sim_machine *sent_to; /* if it got no response: that process may still have it */
     uint32_t life;
 };
 
+struct growth {
+    struct uuid topic_id;
+    int32_t from;
+    int64_t sent;
+};
+
+/* A floor below every commit: the offset that the coordinator gives to an added partition. */
+enum { FLOOR_ADDED = 1 };
+
 struct sim_commits {
     struct sim_world *world;
+    struct growth *growths;
+    int growth_count;
     int64_t clock;
     struct claim *claims;
     int claim_count;
@@ -48,6 +62,7 @@ struct sim_commits *sim_commits_new(struct sim_world *world)
 {
     struct sim_commits *commits = ARENA_NEW(&world->arena, struct sim_commits);
     commits->world = world;
+    commits->clock = FLOOR_ADDED;
     return commits;
 }
 
@@ -203,6 +218,7 @@ void sim_commits_answered(struct sim_commits *commits, int64_t number, enum err 
     c->refused = e != ERR_NONE && err_class(e) != ERR_CLASS_RETRY;
     if (e == ERR_NONE) {
         sim_tally(commits->world->report, "load offsets committed", 1);
+        c->acknowledged = true;
         took_effect(commits, c);
     } else if (c->must_fail && c->refused) {
         sim_tally(commits->world->report, "load zombie commits refused", 1);
@@ -214,6 +230,53 @@ void sim_commits_unanswered(struct sim_commits *commits, int64_t number, int32_t
     struct commit *c = &commits->commits[number];
     c->sent_to = sim_machine_of_node(commits->world, coordinator);
     c->life = c->sent_to->life;
+}
+
+/* ---- added partitions ---- */
+
+void sim_commits_topic_grows(struct sim_commits *commits, const struct metadata_topic *topic)
+{
+    commits->growths = GROW(&commits->world->arena, commits->growths, commits->growth_count);
+    commits->growths[commits->growth_count++] =
+        (struct growth){topic->id, topic->partition_count, ++commits->clock};
+}
+
+/* The growth that has added the partition, or NULL. */
+static const struct growth *growth_of(const struct sim_commits *commits, int log)
+{
+    const struct check_partition *p = sim_ledger_partition(commits->world->ledger, log);
+    for (int i = commits->growth_count - 1; i >= 0; i--) {
+        const struct growth *growth = &commits->growths[i];
+        if (uuid_eq(growth->topic_id, p->topic_id) && growth->from <= p->index) {
+            return growth;
+        }
+    }
+    return NULL;
+}
+
+/* X-ADDED: a coordinator that does not know the partition yet has no offset for it. */
+static bool must_start_added(const struct sim_commits *commits, const struct sim_owner *owner,
+                             int32_t coordinator)
+{
+    const struct sim_ledger *ledger = commits->world->ledger;
+    const struct growth *growth = growth_of(commits, owner->log);
+    const struct sim_machine *m = sim_machine_of_node(commits->world, coordinator);
+    if (growth == NULL || m == NULL || m->broker == NULL) {
+        return false;
+    }
+    const struct metadata_image *image = broker_server_image(m->broker);
+    const struct metadata_topic *topic = metadata_topic_by_id(image, growth->topic_id);
+    bool knows = topic != NULL && metadata_has_safe_defaults(image) &&
+                 sim_ledger_partition(ledger, owner->log)->index < topic->partition_count;
+    for (int64_t i = 0; knows && i < commits->count; i++) {
+        const struct commit *c = &commits->commits[i];
+        if (c->acknowledged && c->over < growth->sent &&
+            strcmp(c->owner.group, owner->group) == 0 &&
+            uuid_eq(sim_ledger_partition(ledger, c->owner.log)->topic_id, growth->topic_id)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- fetches ---- */
@@ -258,7 +321,8 @@ int64_t sim_commits_floor(struct sim_commits *commits, const struct sim_owner *o
     int at = find_claim(commits, owner);
     const struct claim *claim = &commits->claims[at];
     int32_t epoch = outdated_epoch(commits, owner->group, coordinator);
-    int64_t floor = 0;
+    int64_t floor =
+        epoch == INT32_MAX && must_start_added(commits, owner, coordinator) ? FLOOR_ADDED : 0;
     for (int i = 0; i < claim->past_count && claim->past[i].epoch <= epoch; i++) {
         floor = claim->past[i].floor;
     }
@@ -272,8 +336,17 @@ int64_t sim_commits_fetched(struct sim_commits *commits, const struct sim_owner 
     int64_t number = -1;
     snprintf(text, sizeof text, "%.*s", SLICE_ARG(fetched->metadata));
     if (fetched->offset < 0) {
-        if (fetched->floor > 0) {
+        if (fetched->floor == FLOOR_ADDED) {
+            fail(commits, "SkippedPartition: an added partition has no offset", owner, -1);
+        } else if (fetched->floor > 0) {
             fail(commits, "LostCommit: a committed offset is gone", owner, fetched->offset);
+        }
+        return -1;
+    }
+    if (fetched->offset == 0 && text[0] == '\0' && growth_of(commits, owner->log) != NULL) {
+        sim_tally(commits->world->report, "load added partitions started", 1);
+        if (fetched->floor > FLOOR_ADDED) {
+            fail(commits, "LostCommit: a partition starts at its beginning again", owner, 0);
         }
         return -1;
     }

@@ -7,6 +7,9 @@
  * effect after later ones (X-LATE-COMMIT). A fetch must not return a commit that was over before an
  * acknowledged one was sent.
  *
+ * Only an added partition may have offset 0 without a commit. It must have an offset if the group
+ * had one in the topic before (G-ADDED).
+ *
  * Private to tests/sim/cluster/. */
 #ifndef TESTS_SIM_CLUSTER_CHECK_COMMITS_H
 #define TESTS_SIM_CLUSTER_CHECK_COMMITS_H
@@ -26,6 +29,9 @@ struct sim_owner {
     const char *instance; /* of a static member, or NULL */
     bool classic;         /* a new generation supersedes all commits of the old one */
 };
+
+/* A client is about to add partitions to the topic. */
+void sim_commits_topic_grows(struct sim_commits *commits, const struct metadata_topic *topic);
 
 /* The member was told that the partition is its own. */
 void sim_commits_assigned(struct sim_commits *commits, const struct sim_owner *owner);

@@ -1,0 +1,105 @@
+/* What a Fetch response must be like for client libraries that rely on more than the protocol
+ * states (broker/clients/habits.h). */
+#include <stdlib.h>
+
+#include "broker/api/fetch_private.h"
+#include "broker/clients/client.h"
+#include "broker/tiered/read.h"
+#include "store/log/placeholders.h"
+
+enum { KAFKA_GO_VERSION = 10 };
+
+/* ---- empty batches ---- */
+
+unsigned fetch_fails_on(const struct fetch *fetch)
+{
+    unsigned kinds = (fetch->req->header.api_version == KAFKA_GO_VERSION ? STORE_EMPTY_RUN : 0) |
+                     (fetch->committed ? STORE_EMPTY_MARKER : 0);
+    return kinds == 0 || broker_client_has(fetch->broker, fetch->req->conn, HABIT_PASSES_EMPTY)
+               ? 0
+               : kinds;
+}
+
+/* After a piece without records, kafka-go goes back to offset 1. */
+bool fetch_needs_final_record(const struct fetch *fetch)
+{
+    return fetch_needs_record(fetch) || (fetch->fails_on & STORE_EMPTY_RUN) != 0;
+}
+
+void fetch_replace_empty(const struct fetch *fetch, struct fetch_result *result)
+{
+    uint8_t bytes[WIRE_BATCH_HEADER];
+    struct store_batch batch;
+    if (fetch->fails_on == 0 || result->remote || result->read.length != sizeof bytes ||
+        !result->read.has_epoch || store_read_copy(&result->read, bytes) != ERR_NONE ||
+        store_batch_parse(slice_of(bytes, sizeof bytes), &batch) != ERR_NONE) {
+        return;
+    }
+    struct tiered_gap gap = {.offset = result->entry->fetch_offset,
+                             .end_offset = batch.last_offset + 1,
+                             .leader_epoch = batch.leader_epoch,
+                             .needs_record = fetch_needs_final_record(fetch)};
+    if (gap.needs_record || (batch.attributes & WIRE_BATCH_CONTROL) != 0) {
+        store_read_done(&result->read);
+        result->read = tiered_gap_piece(&gap);
+    }
+}
+
+/* ---- aborted transactions ---- */
+
+struct ranked_txn {
+    int64_t rank; /* the offset of its first batch in the piece */
+    struct store_aborted_txn txn;
+};
+
+static int compare_ranks(const void *a, const void *b)
+{
+    const struct ranked_txn *x = a;
+    const struct ranked_txn *y = b;
+    int64_t first = x->rank != y->rank ? x->rank : x->txn.first_offset;
+    int64_t second = x->rank != y->rank ? y->rank : y->txn.first_offset;
+    return (first > second) - (first < second);
+}
+
+static bool rank_by_batch(void *arg, const struct store_batch *batch)
+{
+    struct map *unseen = arg;
+    struct ranked_txn *first =
+        batch->record_count > 0 ? map_remove(unseen, MAP_KEY(batch->producer_id)) : NULL;
+    if (first != NULL) {
+        first->rank = batch->base_offset;
+    }
+    return unseen->count > 0;
+}
+
+/* KafkaJS does not sort the list, and takes at most one entry for each record. So it needs them in
+ * the order of their first batches in the piece. For a transaction that began before the piece only
+ * the headers tell that. They are cached, since the piece has just been verified or appended. */
+void fetch_sort_aborted(const struct fetch *fetch, struct fetch_result *result)
+{
+    struct store_aborted_txn *txns = (void *)result->aborted.data;
+    size_t count = result->aborted.len / sizeof *txns;
+    if (count < 2) {
+        return;
+    }
+    bool sorts = broker_client_has(fetch->broker, fetch->req->conn, HABIT_SORTS_ABORTED);
+    struct ranked_txn *ranked = ARENA_ARRAY(&fetch->req->arena, count, struct ranked_txn);
+    struct map unseen = {0};
+    for (size_t i = count; i-- > 0;) { /* a producer's first transaction replaces its later ones */
+        ranked[i] = (struct ranked_txn){txns[i].first_offset, txns[i]};
+        if (!sorts && txns[i].first_offset < result->read.base_offset) {
+            ranked[i].rank = INT64_MAX;
+            map_put(&unseen, MAP_KEY(txns[i].producer_id), &ranked[i]);
+        }
+    }
+    if (unseen.count > 0) {
+        /* No client gets past a header that cannot be read here. */
+        enum err ignored = store_read_scan(&result->read, false, rank_by_batch, &unseen);
+        (void)ignored;
+    }
+    map_fini(&unseen);
+    qsort(ranked, count, sizeof *ranked, compare_ranks);
+    for (size_t i = 0; i < count; i++) {
+        txns[i] = ranked[i].txn;
+    }
+}

@@ -1,0 +1,309 @@
+#!/usr/bin/python3
+"""What consumers of one library or another rely on, although the protocol does not state it.
+tests/clients/soak.py runs the libraries themselves."""
+import itertools
+import struct
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from confluent_kafka import Consumer
+
+from lib import Cluster, Error, case, main, new_topic, produce_all, unique, wait_for
+from moves import move, raw, replicas
+from probes import errors
+from streams_session import coordinator
+from txn import producer_of
+from wire import Connection
+
+OFFSETS = "__consumer_offsets"
+KAFKA_GO, KAFKAJS = 10, 11  # their versions of Fetch
+QUICK = {"segment_ms": 50, "min_cleanable_dirty_ratio": 0.01, "max_compaction_lag_ms": 100}
+
+
+# ---- what a response holds ----
+
+class Batch(NamedTuple):
+    first: int
+    last: int
+    producer: int
+    is_marker: bool
+    records: int
+
+
+def fetch(broker: Connection, version: int, topic: str,
+          offset: int) -> tuple[list[Batch], dict[str, Any]]:
+    found = broker.call("Fetch", version, IsolationLevel=1, MaxBytes=1 << 20, Topics=[
+        {"Topic": topic, "Partitions": [{"FetchOffset": offset, "PartitionMaxBytes": 1 << 20}]}])
+    partition = found["Responses"][0]["Partitions"][0]
+    assert partition["ErrorCode"] == 0, partition
+    data, batches = partition["Records"], []
+    while data:
+        first, size, attributes, delta, producer, count = struct.unpack_from(">qi9xhi16xq6xi", data)
+        batches.append(Batch(first, first + delta, producer, bool(attributes & 0x20), count))
+        data = data[12 + size:]
+    return batches, partition
+
+
+def pieces(broker: Connection, version: int, topic: str) -> Iterator[list[Batch]]:
+    """The responses of a consumer that reads the whole log."""
+    batches, partition = fetch(broker, version, topic, 0)
+    yield batches
+    while batches[-1].last + 1 < partition["LastStableOffset"]:
+        batches, partition = fetch(broker, version, topic, batches[-1].last + 1)
+        yield batches
+
+
+def leader(cluster: Cluster, topic: str, library: str = "") -> Connection:
+    broker = Connection("127.0.0.1", cluster.port(cluster.leader_of(topic, 0)))
+    if library:
+        broker.call("ApiVersions", 3, ClientSoftwareName=library, ClientSoftwareVersion="1")
+    return broker
+
+
+@case
+def aborted_transactions_are_listed_as_they_are_met(cluster: Cluster) -> None:
+    """KafkaJS does not sort them, and takes one for each record."""
+    topic = new_topic(cluster, "aborted")
+    a, b, c = producers = [producer_of(cluster, unique("aborts")) for _ in range(3)]
+    for producer in producers:
+        producer.begin_transaction()
+    for producer in (a, b, c, c, b, a):
+        producer.produce(topic, b"aborted")
+        producer.flush(60)
+    for producer in (b, c, a):
+        producer.abort_transaction(60)
+    with leader(cluster, topic) as broker, leader(cluster, topic, "apache-kafka-java") as java:
+        wait_for(lambda: fetch(broker, KAFKAJS, topic, 0)[1]["LastStableOffset"] == 9, 30, "markers")
+        for offset in range(9):
+            batches, partition = fetch(broker, KAFKAJS, topic, offset)
+            assert [each["ProducerId"] for each in partition["AbortedTransactions"]] == list(
+                dict.fromkeys(batch.producer for batch in batches)), (offset, partition)
+        listed = fetch(java, KAFKAJS, topic, 3)[1]["AbortedTransactions"]
+        assert [each["FirstOffset"] for each in listed] == [0, 1, 2], listed
+
+
+def write_keys(cluster: Cluster, topic: str, keys: list[bytes | None]) -> None:
+    """One idempotent producer writes a batch for each."""
+    produce_all(cluster, topic, [{"key": key, "value": b"v"} for key in keys],
+                **{"enable.idempotence": True, "batch.num.messages": 1})
+
+
+def begin(cluster: Cluster, topic: str, transactional_id: str) -> Any:
+    producer = producer_of(cluster, transactional_id)
+    producer.begin_transaction()
+    producer.produce(topic, b"open", b"open")
+    producer.flush(60)
+    return producer
+
+
+def has_run(batches: list[Batch]) -> bool:
+    return any(x.records == y.records == 0 for x, y in itertools.pairwise(batches))
+
+
+def has_empty_marker(batches: list[Batch]) -> bool:
+    return any(batch.is_marker and batch.records == 0 for batch in batches)
+
+
+@case
+def empty_batches_stop_no_library(cluster: Cluster) -> None:
+    """kafka-go panics at two in a row, and aiokafka and kafka-python cannot pass a marker."""
+    topic = new_topic(cluster, "emptied", replicas=1, cleanup_policy="compact",
+                      delete_retention_ms=1, **QUICK)
+    write_keys(cluster, topic, [b"first", b"a", b"a", b"a", b"second"])
+    begin(cluster, topic, topic)
+    producer_of(cluster, topic)  # its marker has a new epoch, and stays as the producer's state
+    write_keys(cluster, topic, [b"b", b"last"])
+    with leader(cluster, topic) as broker, leader(cluster, topic, "apache-kafka-java") as java:
+        def is_compacted() -> bool:
+            produce_all(cluster, topic, [{"key": b"filler"}])
+            whole = list(pieces(java, KAFKA_GO, topic))
+            return any(map(has_run, whole)) and any(map(has_empty_marker, whole))
+        wait_for(is_compacted, 60, "Java's consumer gets the empty batches")
+        for version, fails in ((KAFKA_GO, has_run), (KAFKAJS, has_empty_marker)):
+            read = list(pieces(broker, version, topic))
+            assert not any(map(fails, read)), read
+            kept = {batch.first for piece in read for batch in piece if batch.records}
+            assert kept >= {0, 3, 4, 8}, read
+
+
+@case
+def kafka_go_gets_a_record_with_the_last_batch(cluster: Cluster) -> None:
+    """It would go back to offset 1. Compaction removes a record without a key."""
+    topic = new_topic(cluster, "ends-empty", replicas=1, **{**QUICK, "segment_ms": 1})
+    write_keys(cluster, topic, [b"a", b"b", None])
+    # In the next segment, an open transaction hides all that follows.
+    producer = begin(cluster, topic, topic)
+    with raw(cluster) as admin:
+        admin.set_config(2, topic, "cleanup.policy", "compact")
+    with leader(cluster, topic) as broker, leader(cluster, topic, "sarama") as sarama:
+        wait_for(lambda: fetch(sarama, KAFKA_GO, topic, 2)[0][0].records == 0, 60, "compaction")
+        assert fetch(broker, KAFKA_GO, topic, 2)[0] == [Batch(1, 2, -1, False, 1)]
+    producer.abort_transaction(60)
+
+
+# ---- offsets ----
+
+def offset_of(broker: Connection, group: str, topic: str, version: int = 7) -> tuple[int, int]:
+    """The error and the offset of partition 0."""
+    found = broker.call("OffsetFetch", version, GroupId=group, RequireStable=True,
+                        Topics=[{"Name": topic, "PartitionIndexes": [0]}])
+    partition = found["Topics"][0]["Partitions"][0]
+    return partition["ErrorCode"], partition["CommittedOffset"]
+
+
+def commit_body(group: str, topic: str, offset: int) -> dict[str, Any]:
+    return {"GroupId": group, "Topics": [{"Name": topic, "Partitions": [{"CommittedOffset": offset}]}]}
+
+
+def roles(cluster: Cluster) -> tuple[int, int, int]:
+    """The coordinator, its follower and the third broker."""
+    coordinator(cluster.bootstrap, "any").__exit__()
+    cluster.wait_until_whole()
+    on, first, _ = replicas(cluster, OFFSETS)[0]
+    return first, sum(on) - first, 6 - sum(on)
+
+
+def move_coordinator(cluster: Cluster) -> None:
+    _, follower, third = roles(cluster)
+    move(cluster, OFFSETS, {0: [follower, third]})
+
+
+@case
+def version_3_has_a_coordinators_error_in_each_partition(cluster: Cluster) -> None:
+    """aiokafka reads no other, and would reset its position."""
+    with Connection("127.0.0.1", cluster.port(f"broker-{roles(cluster)[1]}")) as broker:
+        assert offset_of(broker, "g", "t", 3) == (Error.NOT_COORDINATOR, -1)
+        later = broker.call("OffsetFetch", 4, GroupId="g",
+                            Topics=[{"Name": "t", "PartitionIndexes": [0]}])
+        assert (later["ErrorCode"], later["Topics"]) == (Error.NOT_COORDINATOR, [])
+
+
+@case
+def a_busy_group_has_stable_offsets(cluster: Cluster) -> None:
+    topic, group = new_topic(cluster, "busy"), unique("busy")
+    with coordinator(cluster.bootstrap, group) as member, \
+            coordinator(cluster.bootstrap, group) as monitor:
+        assert not errors(member.call("OffsetCommit", 8, **commit_body(group, topic, 0)))
+        for offset in range(1, 50):
+            member.send("OffsetCommit", 8, **commit_body(group, topic, offset))
+            assert offset_of(monitor, group, topic) in ((0, offset - 1), (0, offset))
+            assert not errors(member.answer("OffsetCommit", 8))
+
+
+def consumer_of(cluster: Cluster, group: str) -> Consumer:
+    return Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group})
+
+
+def next_value(consumer: Consumer) -> bytes:
+    def poll() -> Any:
+        message = consumer.poll(0.2)
+        return message.value() if message and not message.error() else None
+    value: bytes = wait_for(poll, 30, "a record")
+    return value
+
+
+def join(broker: Connection, group: str, member: str = "") -> None:
+    broker.send("JoinGroup", 3, GroupId=group, MemberId=member, SessionTimeoutMs=60000,
+                RebalanceTimeoutMs=60000, ProtocolType="consumer",
+                Protocols=[{"Name": "range", "Metadata": b""}])
+
+
+def join_alone(broker: Connection, group: str) -> str:
+    join(broker, group)
+    member: str = broker.answer("JoinGroup", 3)["MemberId"]
+    assert not errors(broker.call("SyncGroup", 2, GroupId=group, GenerationId=1, MemberId=member))
+    return member
+
+
+def members(broker: Connection, group: str) -> int:
+    return len(broker.call("DescribeGroups", 3, Groups=[group])["Groups"][0]["Members"])
+
+
+def group_with_offset(cluster: Cluster, topic: str) -> str:
+    group = unique("reads")
+    with coordinator(cluster.bootstrap, group) as broker:
+        broker.call("LeaveGroup", 2, GroupId=group, MemberId=join_alone(broker, group))
+        assert not errors(broker.call("OffsetCommit", 8, **commit_body(group, topic, 0)))
+    return group
+
+
+def grow(cluster: Cluster, topic: str, through: int, count: int) -> None:
+    with Connection("127.0.0.1", cluster.port(f"broker-{through}")) as broker:
+        assert not errors(broker.call("CreatePartitions", 2, TimeoutMs=0 if cluster.paused else 30000,
+                                      Topics=[{"Name": topic, "Count": count, "Assignments": [
+                                          {"BrokerIds": [through]}]}])) - {Error.REQUEST_TIMED_OUT}
+        wait_for(lambda: len(broker.call("Metadata", 5, Topics=[{"Name": topic}])["Topics"][0][
+            "Partitions"]) == count, 30, f"{topic} has grown")
+
+
+@case
+def an_added_partition_is_read_from_its_beginning(cluster: Cluster) -> None:
+    """The second one is added while the coordinator is dead, and still leads."""
+    first, follower, _ = roles(cluster)
+    topic = new_topic(cluster, "grows", replicas=1)
+    move(cluster, topic, {0: [follower]})
+    group = group_with_offset(cluster, topic)
+    grow(cluster, topic, follower, 2)
+    cluster.settle()
+    cluster.pause(f"broker-{first}")
+    grow(cluster, topic, follower, 3)
+    cluster.kill(f"broker-{first}")
+    cluster.wait_until_fenced(first)
+    cluster.start(f"broker-{first}")
+    produce_all(cluster, topic, [{"partition": p, "value": b"%d" % p} for p in (1, 2)])
+    consumer = consumer_of(cluster, group)
+    consumer.subscribe([topic])
+    assert {next_value(consumer), next_value(consumer)} == {b"1", b"2"}
+    consumer.close()
+
+
+# ---- coordinators that move ----
+
+@case
+def a_followers_move_leaves_the_coordinator_alone(cluster: Cluster) -> None:
+    first, _, third = roles(cluster)
+    group = unique("waits")
+    with coordinator(cluster.bootstrap, group) as old, coordinator(cluster.bootstrap, group) as new:
+        member = join_alone(old, group)
+        join(new, group)
+        wait_for(lambda: members(old, group) == 2, 30, "the join waits")
+        move(cluster, OFFSETS, {0: [first, third]})
+        join(old, group, member)
+        assert new.answer("JoinGroup", 3)["GenerationId"] == 2
+
+
+@case
+def the_next_coordinator_does_not_wait_for_a_member_that_left(cluster: Cluster) -> None:
+    group = unique("left")
+    with coordinator(cluster.bootstrap, group) as a, coordinator(cluster.bootstrap, group) as b:
+        stays = join_alone(a, group)
+        join(b, group)
+        wait_for(lambda: members(a, group) == 2, 30, "the join waits")
+        join(a, group, stays)
+        a.answer("JoinGroup", 3)
+        assert not errors(a.call("SyncGroup", 2, GroupId=group, GenerationId=2, MemberId=stays))
+        b.call("LeaveGroup", 2, GroupId=group, MemberId=b.answer("JoinGroup", 3)["MemberId"])
+    move_coordinator(cluster)
+    with coordinator(cluster.bootstrap, group) as a:
+        assert members(a, group) == 1
+        join(a, group, stays)
+        assert a.answer("JoinGroup", 3)["GenerationId"] == 3
+
+
+@case
+def librdkafka_reads_if_its_coordinator_moves_during_the_assignment(cluster: Cluster) -> None:
+    topic = new_topic(cluster, "assigned")
+    group = group_with_offset(cluster, topic)
+    produce_all(cluster, topic, [{"value": b"first"}])
+    consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group,
+                         "heartbeat.interval.ms": 10000})
+    moves = [move_coordinator]
+    consumer.subscribe([topic], on_assign=lambda *_: moves and moves.pop()(cluster))
+    assert next_value(consumer) == b"first"
+    consumer.close()
+
+
+main(needs_nodes=True, controllers=1, overrides=[
+    "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=2",
+    "transaction.state.log.num.partitions=1", "group.initial.rebalance.delay.ms=0",
+    "log.cleaner.backoff.ms=50", "log.retention.check.interval.ms=100"])

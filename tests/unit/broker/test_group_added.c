@@ -1,0 +1,239 @@
+/* The offsets that a coordinator gives to its groups in added partitions. */
+#include "metadata/defaults.h"
+#include "metadata/features/supported.h"
+#include "tests/unit/broker/test_group_consumer_fixture.h"
+
+enum { TOPIC = 2, MANY = 2500 };
+#define DAY_MS (INT64_C(24) * 3600 * 1000)
+
+static struct group_growth seen[4];
+static struct group_growths growths;
+static struct metadata_image *image;
+static bool is_mirrored;
+
+static bool has_left_log(void *arg, struct slice topic, int32_t partition, int64_t offset)
+{
+    (void)arg;
+    (void)topic;
+    (void)partition;
+    (void)offset;
+    return false;
+}
+
+static void set_partitions(struct fix *f, int32_t count)
+{
+    const struct metadata_record records[] = {
+        {METADATA_RECORD_FEATURE_LEVEL, .feature_level = {slice_str(METADATA_DEFAULTS_FEATURE), 1}},
+        {METADATA_RECORD_FEATURE_LEVEL, .feature_level = {slice_str(METADATA_MIRROR_FEATURE), 1}},
+        {METADATA_RECORD_MIRROR, .mirror = {.id = {7, 7}}},
+        {METADATA_RECORD_MIRRORED_TOPIC, .mirrored_topic = {{TOPIC, TOPIC}, {7, 7}}}};
+    struct metadata_image *plain = fix_image_new(&(struct fix_topic){"t", TOPIC, count}, 1);
+    struct metadata_delta *d = metadata_delta_begin(plain);
+    for (size_t i = 0; i < (is_mirrored ? ARRAY_LEN(records) : 1); i++) {
+        int64_t offset = metadata_image_offset(plain) + 1 + (int64_t)i;
+        ck_assert_int_eq(metadata_delta_replay(d, offset, &records[i]), ERR_NONE);
+    }
+    metadata_image_unref(image);
+    f->image = image = metadata_delta_finish(d);
+    metadata_image_unref(plain);
+}
+
+/* The broker sees it, but its shard does not. */
+static void grow_unseen(struct fix *f, int32_t count)
+{
+    int32_t from = metadata_topic_by_name(image, slice_str("t"))->partition_count;
+    seen[growths.count++] = (struct group_growth){{TOPIC, TOPIC}, from, f->now.wall_ms};
+    set_partitions(f, count);
+}
+
+static void grow(struct fix *f, int32_t count)
+{
+    grow_unseen(f, count);
+    group_shard_set_image(f->shard, image, true);
+    group_shard_topics_grew(f->shard, growths.count - 1, f->now, &f->out);
+    group_shard_verify(f->shard);
+    fix_absorb(f);
+}
+
+static size_t commit(struct fix *f, const char *group, int32_t partition, int64_t offset)
+{
+    return fix_commit_send(f, (struct fix_commit){.who = {.group = group, .generation = -1},
+                                                  .partition = partition,
+                                                  .offset = offset});
+}
+
+/* The group has had a member, and has an offset in partition 0. */
+static void read_and_leave(struct fix *f, const char *group)
+{
+    const char *id = fix_stable_member(f, group);
+    ck_assert_int_eq(fix_leave(f, (struct fix_who){.group = group, .member = id}), ERR_NONE);
+    ck_assert_int_eq(fix_commit_error(f, commit(f, group, 0, 500)), ERR_NONE);
+}
+
+static void delete_offset(struct fix *f, int32_t partition)
+{
+    struct wire_offset_delete_request_topics_partitions p = {partition};
+    struct wire_offset_delete_request_topics t = {slice_str("t"), &p, 1};
+    fix_send(f, WIRE_API_OFFSET_DELETE, 0,
+             &(struct wire_offset_delete_request){slice_str("g"), &t, 1});
+}
+
+/* The topic has two partitions. */
+static struct fix *start(void)
+{
+    struct fix *f = fix_raw();
+    growths = (struct group_growths){.at = seen};
+    is_mirrored = false;
+    f->config.growths = &growths;
+    f->config.has_left_log = has_left_log;
+    f->config.offsets_retention_check_ms = DAY_MS;
+    set_partitions(f, 2);
+    fix_start(f);
+    read_and_leave(f, "g");
+    return f;
+}
+
+static void stop(struct fix *f)
+{
+    fix_free(f);
+    metadata_image_unref(image);
+    image = NULL;
+}
+
+static int64_t offset_in(const struct fix *f, int32_t partition)
+{
+    return fix_fetch(f, "g", "t", partition, true);
+}
+
+START_TEST(groups_that_do_not_read_the_topic_get_nothing)
+{
+    struct fix *f = start();
+    commit(f, "never had members", 0, 5);
+    fix_stable_member(f, "has no offsets");
+    grow(f, 3);
+    ck_assert_int_eq(fix_fetch(f, "never had members", "t", 2, true), -1);
+    ck_assert_int_eq(fix_fetch(f, "has no offsets", "t", 2, true), -1);
+    ck_assert_int_eq(offset_in(f, 2), 0);
+    is_mirrored = true;
+    grow(f, 4);
+    ck_assert_int_eq(offset_in(f, 3), -1);
+    stop(f);
+}
+END_TEST
+
+START_TEST(only_added_partitions_without_an_offset_get_one)
+{
+    struct fix *f = start();
+    commit(f, "g", 2, 7);
+    f->hold = true;
+    commit(f, "g", 3, 8);
+    grow(f, MANY);
+    ck_assert_int_eq(offset_in(f, 4), -1000 - ERR_UNSTABLE_OFFSET_COMMIT);
+    fix_decide(f, ERR_NONE);
+    const int64_t expected[] = {500, -1, 7, 8, 0};
+    for (int32_t p = 0; p < MANY; p++) {
+        ck_assert_int_eq(offset_in(f, p), expected[min_i64(p, 4)]);
+    }
+    stop(f);
+}
+END_TEST
+
+START_TEST(a_consumer_group_gets_them_too)
+{
+    struct fix *f = start();
+    struct fix_consumer c = {.f = f, .id = "a", .topics = {"t"}};
+    fix_settle_consumers(&c, 1);
+    grow(f, 3);
+    ck_assert_int_eq(offset_in(f, 2), 0);
+    stop(f);
+}
+END_TEST
+
+START_TEST(a_failed_write_is_repeated_before_the_next_request)
+{
+    struct fix *f = start();
+    f->hold = true;
+    grow(f, 3);
+    fix_decide(f, ERR_NOT_ENOUGH_REPLICAS);
+    f->hold = false;
+    f->append_error = ERR_NOT_ENOUGH_REPLICAS;
+    fix_member_id(f, "g");
+    ck_assert_int_eq(offset_in(f, 2), -1);
+    f->append_error = ERR_NONE;
+    fix_member_id(f, "g");
+    ck_assert_int_eq(offset_in(f, 2), 0);
+    stop(f);
+}
+END_TEST
+
+START_TEST(the_next_coordinator_writes_what_the_last_one_missed)
+{
+    struct fix *f = start();
+    grow_unseen(f, 3);
+    fix_pass(f, 1);
+    read_and_leave(f, "came later");
+    fix_failover(f);
+    ck_assert_int_eq(offset_in(f, 1), -1);
+    ck_assert_int_eq(offset_in(f, 2), 0);
+    ck_assert_int_eq(fix_fetch(f, "came later", "t", 2, true), -1);
+    stop(f);
+}
+END_TEST
+
+START_TEST(a_deleted_offset_is_not_restored)
+{
+    struct fix *f = start();
+    grow(f, 3);
+    delete_offset(f, 2);
+    grow(f, 4);
+    ck_assert_int_eq(offset_in(f, 2), -1);
+    fix_failover(f);
+    ck_assert_int_eq(offset_in(f, 2), -1);
+    fix_pass(f, DAY_MS);
+    f->lost[f->written_count - 2] = f->lost[f->written_count - 3] = true;
+    fix_failover(f); /* the log has been compacted, and the tombstone has expired */
+    ck_assert_int_eq(offset_in(f, 2), -1);
+    ck_assert_int_eq(offset_in(f, 3), 0);
+    stop(f);
+}
+END_TEST
+
+static void count_group(void *count, const struct group_view *view)
+{
+    (void)view;
+    ++*(int *)count;
+}
+
+START_TEST(an_abandoned_group_stays_hidden_and_expires)
+{
+    struct fix *f = start();
+    struct fix_consumer c = {.f = f, .id = "a", .topics = {"t"}};
+    int shown = 0;
+    if (_i == 1) { /* its offsets expire by their commit time */
+        fix_settle_consumers(&c, 1);
+        fix_depart(&c, -1);
+    }
+    fix_pass(f, 360 * DAY_MS);
+    grow(f, 3);
+    ck_assert_int_eq(offset_in(f, 2), 0);
+    group_shard_visit(f->shard, &(struct group_visitor){
+                                    .group = count_group, .arg = &shown, .omits_overdue = true});
+    ck_assert_int_eq(shown, 0);
+    fix_pass(f, 7 * DAY_MS);
+    ck_assert_str_eq(fix_state(f, "g"), "Dead");
+    stop(f);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tc = tcase_create("added");
+    tcase_add_test(tc, groups_that_do_not_read_the_topic_get_nothing);
+    tcase_add_test(tc, only_added_partitions_without_an_offset_get_one);
+    tcase_add_test(tc, a_consumer_group_gets_them_too);
+    tcase_add_test(tc, a_failed_write_is_repeated_before_the_next_request);
+    tcase_add_test(tc, the_next_coordinator_writes_what_the_last_one_missed);
+    tcase_add_test(tc, a_deleted_offset_is_not_restored);
+    tcase_add_loop_test(tc, an_abandoned_group_stays_hidden_and_expires, 0, 2);
+    return fix_run(tc);
+}
