@@ -73,7 +73,8 @@ def aborted_transactions_are_listed_as_they_are_met(cluster: Cluster) -> None:
     for producer in (b, c, a):
         producer.abort_transaction(60)
     with leader(cluster, topic) as broker, leader(cluster, topic, "apache-kafka-java") as java:
-        wait_for(lambda: fetch(broker, KAFKAJS, topic, 0)[1]["LastStableOffset"] == 9, 30, "markers")
+        wait_for(lambda: fetch(broker, KAFKAJS, topic, 0)[1]["LastStableOffset"] == 9, 30,
+                 "the markers")
         for offset in range(9):
             batches, partition = fetch(broker, KAFKAJS, topic, offset)
             assert [each["ProducerId"] for each in partition["AbortedTransactions"]] == list(
@@ -152,7 +153,8 @@ def offset_of(broker: Connection, group: str, topic: str, version: int = 7) -> t
 
 
 def commit_body(group: str, topic: str, offset: int) -> dict[str, Any]:
-    return {"GroupId": group, "Topics": [{"Name": topic, "Partitions": [{"CommittedOffset": offset}]}]}
+    return {"GroupId": group,
+            "Topics": [{"Name": topic, "Partitions": [{"CommittedOffset": offset}]}]}
 
 
 def roles(cluster: Cluster) -> tuple[int, int, int]:
@@ -229,9 +231,9 @@ def group_with_offset(cluster: Cluster, topic: str) -> str:
 
 def grow(cluster: Cluster, topic: str, through: int, count: int) -> None:
     with Connection("127.0.0.1", cluster.port(f"broker-{through}")) as broker:
-        assert not errors(broker.call("CreatePartitions", 2, TimeoutMs=0 if cluster.paused else 30000,
-                                      Topics=[{"Name": topic, "Count": count, "Assignments": [
-                                          {"BrokerIds": [through]}]}])) - {Error.REQUEST_TIMED_OUT}
+        added = {"Name": topic, "Count": count, "Assignments": [{"BrokerIds": [through]}]}
+        found = broker.call("CreatePartitions", 2, TimeoutMs=0, Topics=[added])
+        assert errors(found) <= {Error.REQUEST_TIMED_OUT}, found
         wait_for(lambda: len(broker.call("Metadata", 5, Topics=[{"Name": topic}])["Topics"][0][
             "Partitions"]) == count, 30, f"{topic} has grown")
 
