@@ -17,7 +17,8 @@ from wire import Connection
 
 OFFSETS = "__consumer_offsets"
 KAFKA_GO, KAFKAJS = 10, 11  # their versions of Fetch
-QUICK = {"segment_ms": 50, "min_cleanable_dirty_ratio": 0.01, "max_compaction_lag_ms": 100}
+QUICK: dict[str, Any] = {"segment_ms": 50, "min_cleanable_dirty_ratio": 0.01,
+                         "max_compaction_lag_ms": 100}
 
 
 # ---- what a response holds ----
