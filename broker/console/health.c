@@ -4,7 +4,8 @@
  *                                      "finding": …, "advice": …, "commands": […],
  *                                      "nodes": […]}, …]}
  *
- * `complete` is false if a check could not run. A rolling migration adds "migrationProblems": […]
+ * `complete` is false if a check could not run. "exposedTopics" counts the topics that can lose
+ * acknowledged records, chosen or not. A rolling migration adds "migrationProblems": […]
  * and, while it has a broker to replace, "next": {"broker": …, "mayStop": true or false, "reason":
  * …}. A cluster with mirrors adds "mirrors": [{"name": …, "state": …, "source": …, "heldBackBy": …,
  * "topics": …, "uncoveredTopics": …}, …], with "lag" and "checkpointAgeMs" where they are known. */
@@ -238,7 +239,8 @@ static void respond(const struct question *q, const struct viewer *viewer,
                    facts.partition_count == all->partition_count;
     struct buf out = {0};
     const char *comma = "";
-    buf_printf(&out, "{\"complete\":%s,\"findings\":[", is_complete ? "true" : "false");
+    buf_printf(&out, "{\"complete\":%s,\"exposedTopics\":%zu,\"findings\":[",
+               is_complete ? "true" : "false", report.exposed_topics);
     for (enum health_severity severity = HEALTH_ERROR; severity >= HEALTH_WARNING; severity--) {
         for (size_t i = 0; i < report.count; i++) {
             if (report.items[i].severity == severity) {
@@ -270,6 +272,7 @@ static void on_facts(struct health_waiter *waiter, const struct health_facts *fa
     if (facts == NULL) {
         console_refuse(q->req, NET_HTTP_UNAVAILABLE, "This broker is shutting down.");
     } else if (viewer_of(&q->console->viewers, q->req, &viewer)) {
+        console_note_settings(q->console, facts);
         respond(q, &viewer, facts);
     }
     q->console->health_requests--;

@@ -5,11 +5,11 @@
 #include "broker/console/console.h"
 #include "broker/console/refuse.h"
 #include "broker/console/viewer.h"
+#include "health/survey/monitor.h"
 
 struct broker_peers;
 struct console_registry;
 struct far_groups;
-struct health_facts;
 
 /* What came in a few seconds (rates.c). */
 struct console_sample {
@@ -30,6 +30,14 @@ struct console_rates {
     int64_t count;
 };
 
+/* What the last survey has shown of other nodes' settings (topics.c). */
+struct console_settings {
+    struct health_waiter waiter;
+    bool is_waiting;
+    int64_t due_ms; /* of the next survey */
+    struct health_value inherited[HEALTH_CAUSES];
+};
+
 struct broker_console {
     const struct broker *broker;
     struct broker_log_ends *ends;
@@ -39,6 +47,7 @@ struct broker_console {
     struct net_work_queue *record_work; /* apart, so that no login waits for a schema registry */
     struct console_registry *registry;  /* NULL: none */
     struct console_rates rates;
+    struct console_settings settings;
     struct viewers viewers;
     struct list logins; /* under way */
     int login_count;
@@ -90,6 +99,9 @@ void console_log_out(void *console, struct net_http_request *req);
 /* Sets the groups that the viewer may see. False: the lag of some is not known yet. */
 bool console_add_group_facts(struct broker_console *console, const struct viewer *viewer,
                              struct health_facts *facts, struct arena *arena);
+
+/* Keeps what a survey has shown of other nodes' settings, for the marks of topics. */
+void console_note_settings(struct broker_console *console, const struct health_facts *facts);
 
 void console_rates_start(struct console_rates *rates, const struct broker *broker,
                          const struct broker_log_ends *ends);

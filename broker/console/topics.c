@@ -1,23 +1,89 @@
 /* Topics and their partitions: a partition is [leader, [replicas], [ISR]]. In pieces, as there may
- * be very many; all of them are of one image. */
+ * be very many; all of them are of one image. A topic that can lose acknowledged records has
+ * "exposure", for a viewer who may read its settings. */
 #include "base/mem.h"
 #include "broker/console/private.h"
+#include "broker/health/health.h"
+#include "health/exposure.h"
 #include "metadata/mirror.h"
 #include "metadata/record/quote.h"
 #include "base/text.h"
 
-enum { PIECE_BYTES = 32 << 10 };
+enum {
+    PIECE_BYTES = 32 << 10,
+    SURVEY_MS = 10000, /* between two surveys, and 1 ms more for each partition */
+};
 
 struct telling {
     struct viewer viewer; /* with texts of its own */
     char *principal;
     char *host;
     const struct metadata_image *image;
+    struct health_basis basis; /* without its lines */
     struct metadata_iter it;
     const struct metadata_topic *topic; /* under way; NULL: all are told */
     int32_t index;                      /* its next partition */
     bool begun;
 };
+
+void console_note_settings(struct broker_console *console, const struct health_facts *facts)
+{
+    struct arena arena = {0};
+    struct console_settings *known = &console->settings;
+    struct health_basis basis = health_basis_of(&(struct health_site){.facts = facts}, &arena);
+    memcpy(known->inherited, basis.inherited, sizeof known->inherited);
+    known->due_ms = net_now_ms(console->broker->loop) + SURVEY_MS + (int64_t)facts->partition_count;
+    arena_fini(&arena);
+}
+
+static void on_facts(struct health_waiter *waiter, const struct health_facts *facts)
+{
+    struct broker_console *console = container_of(waiter, struct broker_console, settings.waiter);
+    console->settings.is_waiting = false;
+    if (facts != NULL) {
+        console_note_settings(console, facts);
+    }
+}
+
+/* The list cannot wait for silent nodes, so it takes their files from the last survey and starts
+ * the next. What the cluster stores is known here. */
+static struct health_basis basis_of(struct broker_console *console)
+{
+    const struct broker *broker = console->broker;
+    struct console_settings *known = &console->settings;
+    struct arena arena = {0};
+    struct settings_view view = {
+        .settings = broker->given, .image = broker->image, .broker_id = broker->id};
+    struct health_basis basis = health_basis_of(&(struct health_site){.view = &view}, &arena);
+    basis.lines = NULL;
+    basis.line_count = 0;
+    arena_fini(&arena);
+    for (enum health_cause cause = 0; cause < HEALTH_CAUSES; cause++) {
+        struct health_value seen = known->inherited[cause];
+        if (basis.inherited[cause].source != SETTINGS_SOURCE_CLUSTER &&
+            seen.source != SETTINGS_SOURCE_CLUSTER && seen.source != SETTINGS_SOURCE_UNKNOWN) {
+            basis.inherited[cause] = seen;
+        }
+    }
+    if (!known->is_waiting && net_now_ms(broker->loop) >= known->due_ms) {
+        known->is_waiting = true;
+        known->waiter.done = on_facts;
+        health_monitor_wait(broker_health_monitor(broker->health), &known->waiter);
+    }
+    return basis;
+}
+
+static void put_exposure(const struct telling *t, struct buf *out)
+{
+    struct health_topic topic = health_topic_in(t->image, t->topic);
+    struct health_exposure exposure = health_exposure_of(&t->basis, &topic);
+    if (exposure.is_exposed &&
+        viewer_may_describe_configs(&t->viewer, METADATA_RESOURCE_TOPIC, topic.name)) {
+        buf_put_str(out, ",\"exposure\":\"");
+        health_put_exposure(&exposure, out);
+        buf_put_str(out, "\"");
+    }
+}
 
 static void put_partition(struct buf *out, const struct metadata_partition *p)
 {
@@ -39,6 +105,7 @@ static void begin_topic(struct telling *t, struct buf *out)
     } else if (metadata_mirrored_topic(t->image, t->topic->id).is_frozen) {
         buf_put_str(out, ",\"readOnly\":\"frozen\"");
     }
+    put_exposure(t, out);
     buf_put_str(out, ",\"partitions\":[");
 }
 
@@ -96,6 +163,7 @@ void console_say_topics(void *arg, struct net_http_request *req)
     t->host = slice_dup_str(viewer.client.host);
     t->viewer = (struct viewer){viewer.broker, {slice_str(t->principal), slice_str(t->host)}};
     t->image = metadata_image_ref(console->broker->image);
+    t->basis = basis_of(console);
     t->it = metadata_topics(t->image);
     t->topic = next_topic(t);
     net_http_reply_from(req, CONSOLE_JSON,

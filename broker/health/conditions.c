@@ -8,6 +8,7 @@
 #include "broker/replica/replicas.h"
 #include "daemon/front/front.h"
 #include "daemon/migration.h"
+#include "health/exposure.h"
 #include "metadata/mirror.h"
 #include "net/server/pool.h"
 
@@ -139,6 +140,9 @@ void describe_conditions(const struct broker *broker, struct arena *arena,
 {
     struct conditions c = {.broker = broker, .arena = arena};
     add(&c, WIRE_CONDITION_RELEASE, 0, slice_str(CRAFT_VERSION));
+    if (health_is_dev(broker->given)) {
+        add(&c, WIRE_CONDITION_DEV, 0, slice_str(""));
+    }
     add_connections(&c);
     add_throttles(&c);
     add_delays(&c);

@@ -29,7 +29,7 @@ enum {
     IDLE_MS = 2 * 60 * 1000,
     /* However often surveys come, a broker makes about one handshake a second for them. */
     CONNECTION_AGE_MS_PER_NODE = 1000,
-    CONDITIONS_MAX = 16,
+    CONDITIONS_MAX = 24,
 };
 
 struct link_key {

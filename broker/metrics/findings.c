@@ -4,6 +4,7 @@
 #include "base/map.h"
 #include "broker/health/health.h"
 #include "broker/metrics/private.h"
+#include "health/exposure.h"
 
 enum {
     /* Every broker that is scraped queries all others, so larger clusters do it less often. */
@@ -19,6 +20,12 @@ static const struct metric totals[] = {
 static const struct metric details[] = {
     {"craft_health_finding", METRIC_GAUGE,
      "Findings by check, severity and the node that is blamed; craft doctor explains them."},
+};
+
+static const struct metric exposed[] = {
+    {"craft_topics_exposed", METRIC_GAUGE,
+     "Topics that can lose acknowledged records, chosen or not, by cause: disk, power_cut or "
+     "late_replica."},
 };
 
 static const char *const severities[] = {
@@ -61,6 +68,7 @@ static void on_facts(struct health_waiter *waiter, const struct health_facts *fa
     }
     f->report.arena = &f->arena;
     health_evaluate(facts, &f->report);
+    f->knows_topics = facts->source != NULL;
     f->due_ms = net_now_ms(m->broker->loop) +
                 (int64_t)facts->broker_count * INTERVAL_MS_PER_BROKER +
                 (int64_t)facts->partition_count * INTERVAL_MS_PER_PARTITION;
@@ -92,6 +100,11 @@ static void add_rows(const struct metrics_findings *f, struct metrics_page *page
     for (enum health_severity severity = HEALTH_UNCHECKED; severity <= HEALTH_ERROR; severity++) {
         metrics_label(sheet, "severity", slice_str(severities[severity]));
         metrics_row(sheet)[0] = (double)health_count(&f->report, severity);
+    }
+    sheet = metrics_sheet(page, exposed, ARRAY_LEN(exposed));
+    for (enum health_cause cause = 0; f->knows_topics && cause < HEALTH_CAUSES; cause++) {
+        metrics_label(sheet, "cause", slice_str(health_causes[cause].label));
+        metrics_row(sheet)[0] = (double)f->report.exposed_by[cause];
     }
     sheet = metrics_sheet(page, details, ARRAY_LEN(details));
     for (size_t i = 0; i < f->row_count; i++) {

@@ -14,6 +14,7 @@ struct metrics_findings {
     int64_t due_ms; /* of the next one */
     struct arena arena;
     struct health_report report;
+    bool knows_topics; /* some broker has described them */
     struct finding_row *rows;
     size_t row_count;
 };

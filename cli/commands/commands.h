@@ -12,13 +12,15 @@
     X(cluster_term) X(cluster_pause) X(cluster_resume) X(cluster_logs) X(cluster_wipe) \
     X(cluster_describe) X(quorum_status) X(quorum_add) \
     X(quorum_remove) X(quorum_replace) X(quorum_unregister) X(quorum_recover) X(broker_list) \
-    X(broker_log_dirs) X(broker_demote) X(broker_drain) X(broker_drain_dir) X(broker_unregister) \
+    X(broker_log_dirs) X(broker_demote) X(broker_drain) X(broker_drain_dir) \
+    X(broker_balance_dirs) X(broker_unregister) \
     X(rebalance_plan) X(rebalance_apply) X(rebalance_cancel) X(rebalance_status) X(restore) \
     X(archive_status) X(archive_verify) X(archive_repair) X(archive_release) \
     X(mirror_create) X(mirror_status) X(mirror_alter) X(mirror_pause) X(mirror_resume) \
     X(mirror_recopy) X(mirror_promote) X(mirror_failover) X(mirror_reverse) X(mirror_thaw) \
     X(mirror_delete) \
     X(topic_create) X(topic_list) X(topic_describe) X(topic_alter) X(topic_configs) \
+    X(topic_harden) \
     X(topic_delete) X(partition_elect) X(partition_recover) X(partition_reassign_plan) \
     X(partition_reassign_apply) X(partition_reassign_status) X(partition_reassign_cancel) \
     X(records_delete) X(acl_add) X(acl_remove) X(acl_list) X(acl_check) \

@@ -4,7 +4,8 @@
 #include "cli/client/admin/features.h"
 #include "cli/client/admin/health.h"
 #include "cli/client/admin/quorum.h"
-#include "health/outlook.h"
+#include "cli/frame/hints.h"
+#include "health/exposure.h"
 #include "metadata/defaults.h"
 
 static void add_step(struct cli *cli, const char *what, int32_t node, const char *then)
@@ -101,6 +102,19 @@ static void announce_defaults(struct cli *cli, const struct health_facts *facts)
     }
 }
 
+static void announce_exposure(struct cli *cli, const struct health_facts *facts)
+{
+    struct health_report exposed = {.arena = &cli->arena, .connection = hints_connection(cli)};
+    health_foresee_exposure(&(struct health_site){.facts = facts}, &exposed);
+    for (size_t i = 0; i < exposed.count; i++) {
+        const struct health_finding *f = &exposed.items[i];
+        cli_say(cli, "afterwards, %s %s", f->target, f->text);
+        if (f->advice != NULL) {
+            cli_say(cli, "  -> %s", health_advice_line(f, &cli->arena));
+        }
+    }
+}
+
 /* Each step waits until no partition is under-replicated, so none may be at the start. */
 static void check_cluster(struct cli *cli, const struct quorum *quorum)
 {
@@ -132,6 +146,7 @@ static void check_cluster(struct cli *cli, const struct quorum *quorum)
                 SLICE_ARG(buf_slice(&upgraded)));
     }
     buf_fini(&upgraded);
+    announce_exposure(cli, facts);
 }
 
 static void plan(struct cli *cli)
@@ -161,7 +176,8 @@ const struct cli_verb cli_upgrade_plan = {
     .more =
         "Installing a package restarts no node. The exit code is 1 while partitions are\n"
         "under-replicated or a node has to wait for another. Run craft may-stop before each step.\n"
-        "If the last step brings new defaults, it says what they change in this cluster.",
+        "If the last step brings new defaults, it says what they change in this cluster.\n"
+        "It ends with the topics that can still lose acknowledged records afterwards.",
     .examples = "craft upgrade plan {B}",
     .columns = columns,
     .ask = plan,

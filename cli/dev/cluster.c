@@ -9,6 +9,7 @@
 #include "daemon/daemon.h"
 #include "daemon/settings/settings_load.h"
 #include "cli/dev/state.h"
+#include "health/exposure.h"
 #include "metadata/metadata.h"
 #include "metadata/settings/settings.h"
 #include "net/net.h"
@@ -105,7 +106,7 @@ static enum err take_shape(struct dev_cluster *c, struct buf *why)
 
 static enum err set(struct node *n, const char *name, const char *value, struct buf *why)
 {
-    return settings_set(n->settings, slice_str(name), slice_str(value), "craft dev", why);
+    return settings_set(n->settings, slice_str(name), slice_str(value), HEALTH_DEV_ORIGIN, why);
 }
 
 /* DIR/objects, unless the overrides name a store or turn tiered storage off. */

@@ -20,6 +20,11 @@ static struct health_conditions probed_conditions(const struct health_facts *fac
     return (struct health_conditions){0};
 }
 
+struct health_conditions health_controller_conditions(const struct health_facts *facts, int32_t id)
+{
+    return probed_conditions(facts, id, true);
+}
+
 struct health_conditions health_conditions_of(const struct health_facts *facts, int32_t id)
 {
     const struct health_broker *broker = health_find_broker(facts, id);

@@ -63,15 +63,24 @@ struct health_quorum {
     struct metadata_ids damaged_logs; /* members whose metadata log is damaged */
 };
 
+/* What can lose acknowledged records; see exposure.h. */
+enum health_cause { HEALTH_ONE_DISK, HEALTH_POWER_CUT, HEALTH_LATE_REPLICA, HEALTH_CAUSES };
+
+/* The value of the setting that belongs to a cause. */
+struct health_value {
+    int8_t source; /* enum settings_source */
+    bool is_weak;
+    bool is_of_controller; /* the file is a dedicated controller's */
+};
+
 struct health_partition {
     struct slice topic;
     int32_t index;
     int32_t leader; /* −1: none */
     struct metadata_ids replicas;
     struct metadata_ids isr;
-    int32_t min_isr;            /* 0: not known */
-    int8_t min_isr_source;      /* enum settings_source */
-    bool allows_unclean;        /* unclean.leader.election.enable */
+    int32_t min_isr;                           /* 0: not known */
+    struct health_value values[HEALTH_CAUSES]; /* as the source of the partitions describes them */
     struct metadata_ids target; /* the replicas after a reassignment; empty if none is running */
 };
 
@@ -115,7 +124,8 @@ struct health_facts {
     const struct health_broker *source;  /* of the partitions; NULL: they are not known */
     struct health_partition *partitions; /* those of a topic are adjacent */
     size_t partition_count;
-    bool lacks_elr; /* eligible leader replicas are off; known only from a node of craft */
+    bool lacks_elr;      /* eligible leader replicas are off */
+    bool lacks_defaults; /* those of metadata/defaults.h */
 
     const struct wire_failover *failovers; /* as the active controller remembers them */
     int32_t failover_count;

@@ -70,6 +70,8 @@ struct health_report {
     const char *const *connection; /* of the commands in the advice; see base/hint.h */
     struct health_finding *items;
     size_t count;
+    size_t exposed_topics; /* that can lose acknowledged records, chosen or not */
+    size_t exposed_by[HEALTH_CAUSES];
 };
 
 /* Appends a finding for each check, also for those that pass. */

@@ -73,7 +73,6 @@ struct topics {
 struct tally {
     bool loses_stored; /* the cluster-wide minimum */
     struct topics rising;
-    struct topics sole;
 };
 
 /* The partitions of a topic must be adjacent. */
@@ -83,8 +82,8 @@ static void count_partition(struct tally *tally, struct slice topic, size_t repl
     bool is_default = source == SETTINGS_SOURCE_DEFAULT ||
                       (source == SETTINGS_SOURCE_CLUSTER && tally->loses_stored);
     bool rises = is_default && metadata_min_isr(METADATA_MIN_ISR_UNSET, replicas) > 1;
-    struct topics *list = rises ? &tally->rising : replicas == 1 ? &tally->sole : NULL;
-    if (list != NULL && !slice_eq(list->last, topic)) {
+    struct topics *list = &tally->rising;
+    if (rises && !slice_eq(list->last, topic)) {
         list->last = topic;
         if (list->count++ < NAMES_MAX) {
             buf_printf(&list->names, "%s%.*s", list->count > 1 ? ", " : "", SLICE_ARG(topic));
@@ -127,7 +126,7 @@ static void describe_topics(const struct health_site *site, struct health_report
     }
     for (size_t i = 0; facts != NULL && i < facts->partition_count; i++) {
         const struct health_partition *p = &facts->partitions[i];
-        count_partition(&tally, p->topic, p->replicas.count, p->min_isr_source);
+        count_partition(&tally, p->topic, p->replicas.count, p->values[HEALTH_ONE_DISK].source);
     }
     if (tally.loses_stored) {
         health_add(report, HEALTH_REPLICAS, HEALTH_MIN_ISR,
@@ -141,7 +140,6 @@ static void describe_topics(const struct health_site *site, struct health_report
     add_topics(report, HEALTH_MIN_ISR,
                "it rises to 2, so acks=all needs two replicas in sync, in these topics",
                &tally.rising);
-    add_topics(report, "replicas", "these topics keep their one replica", &tally.sole);
 }
 
 /* ---- syncs ---- */

@@ -10,9 +10,10 @@ struct settings_view;
 #define HEALTH_MIN_ISR "min.insync.replicas"
 
 struct health_setting {
-    struct slice value;   /* in effect; null: not known */
-    int8_t source;        /* enum settings_source; the default if it is not known */
-    struct slice in_file; /* null: it is not there, or a node has made the survey */
+    struct slice value;        /* in effect; null: not known */
+    int8_t source;             /* enum settings_source; the default if it is not known */
+    struct slice in_file;      /* null: it is not there, or a node has made the survey */
+    struct slice name_in_file; /* it may be that of a fallback; null: not known */
 };
 
 /* One setting of a broker or a topic. `all` may be NULL. */

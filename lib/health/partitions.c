@@ -1,4 +1,5 @@
 /* Findings about partitions that lack replicas, now or by design. They blame no node. */
+#include "health/exposure.h"
 #include "health/private.h"
 
 const char *health_hidden_partitions(const struct health_facts *facts)
@@ -133,82 +134,39 @@ static void warn_of_min_isr(const struct evaluation *e, const struct health_part
                            "min.insync.replicas is %" PRId32
                            " of %zu replicas: without one broker it takes no writes with acks=all",
                            p->min_isr, p->replicas.count),
-                "min_isr_needs_all", HEALTH_NOBODY, "add a replica");
+                "min_isr_needs_all", HEALTH_NOBODY, "it needs one more replica");
+    if (p->replicas.count < HEALTH_SAFE_REPLICAS && !e->facts->lacks_defaults &&
+        !e->facts->lacks_elr && e->facts->broker_count >= HEALTH_SAFE_REPLICAS) {
+        health_advise(e->report, "add it", HINT("topic harden", .names = {p->topic}));
+        return;
+    }
     const char *setting = arena_printf(e->arena, "min.insync.replicas=%zu", p->replicas.count - 1);
     health_advise(e->report, "or accept that acknowledged records have fewer copies",
                   HINT("config set topic", .names = {p->topic, slice_str(setting)}));
 }
 
-/* Names the settings that docs/users/guarantees.md does not cover. They are no warnings, because
- * Kafka's defaults are among them, and the others are an operator's choice. */
-static void note_assumptions(const struct evaluation *e)
-{
-    struct slice lone = slice_str(""); /* the last topic by name */
-    struct slice unclean = lone;
-    for (size_t i = 0; i < e->facts->partition_count; i++) {
-        const struct health_partition *p = &e->facts->partitions[i];
-        if (p->replicas.count > 1) {
-            lone = p->min_isr == 1 && slice_cmp(p->topic, lone) > 0 ? p->topic : lone;
-            unclean = p->allows_unclean && slice_cmp(p->topic, unclean) > 0 ? p->topic : unclean;
-        }
-    }
-    static const char loss[] = "acknowledged records can be lost with";
-    if (lone.len > 0) {
-        health_add(e->report, HEALTH_REPLICAS, "guarantees",
-                   "%s min.insync.replicas=1, for example in %.*s", loss, SLICE_ARG(lone));
-    }
-    if (unclean.len > 0) {
-        health_add(e->report, HEALTH_REPLICAS, "guarantees",
-                   "%s unclean.leader.election.enable=true, for example in %.*s", loss,
-                   SLICE_ARG(unclean));
-    }
-    if (e->facts->lacks_elr && e->facts->broker_count > 1) {
-        health_add(e->report, HEALTH_REPLICAS, "guarantees",
-                   "%s eligible.leader.replicas.version=0", loss);
-    }
-}
-
+/* A single replica is a matter of exposed.c. */
 void health_check_replicas(const struct evaluation *e)
 {
     size_t count_before = e->report->count;
-    size_t sole_count = 0;
-    struct slice sole = SLICE_NULL;
     struct slice warned = SLICE_NULL;
+    bool has_sole = false;
     bool is_complete = true;
     for (size_t i = 0; i < e->facts->partition_count; i++) {
         const struct health_partition *p = &e->facts->partitions[i];
-        if (p->replicas.count <= 1) {
-            sole_count++;
-            sole = p->topic;
-        } else if (p->min_isr == 0) {
-            is_complete = false;
-        } else if ((size_t)p->min_isr >= p->replicas.count && slice_cmp(p->topic, warned) != 0) {
+        has_sole |= p->replicas.count <= 1;
+        is_complete &= p->min_isr > 0;
+        if (p->replicas.count > 1 && (size_t)p->min_isr >= p->replicas.count &&
+            slice_cmp(p->topic, warned) != 0) {
             warn_of_min_isr(e, p);
             warned = p->topic;
-        }
-    }
-    if (sole_count > 0) {
-        struct health_finding *f =
-            health_add(e->report, HEALTH_REPLICAS, "all topics",
-                       "partitions with only one replica: %zu, for example in %.*s", sole_count,
-                       SLICE_ARG(sole));
-        if (e->facts->broker_count > 1) {
-            health_warn(f, "sole_replica", HEALTH_NOBODY, "they do not survive a broker failure");
-            const char *factor = health_count_unfenced(e->facts) > 2 ? "3" : "2";
-            health_advise(e->report, "plan more replicas for that topic",
-                          HINT("partition reassign plan", .names = {sole},
-                               .options = {"--replication-factor", factor, "--format", "json"},
-                               .output = "replicas.json"));
-            health_advise(e->report, "and copy them, if the disks have the space",
-                          HINT("partition reassign apply", .names = {slice_str("replicas.json")}));
         }
     }
     if (!is_complete) {
         health_add_unchecked(e->report, HEALTH_REPLICAS, "all topics",
                              "min.insync.replicas of some topics could not be read");
     }
-    if (e->report->count == count_before && e->facts->partition_count > 0) {
+    if (e->report->count == count_before && !has_sole && e->facts->partition_count > 0) {
         health_add(e->report, HEALTH_REPLICAS, "all topics", "all tolerate a broker failure");
     }
-    note_assumptions(e);
 }

@@ -2,7 +2,7 @@
 #ifndef HEALTH_PRIVATE_H
 #define HEALTH_PRIVATE_H
 
-#include "health/health.h"
+#include "health/outlook.h"
 #include "proto/kafka/diagnosis.h"
 
 /* A disk operation that has run for this long hangs. */
@@ -26,8 +26,21 @@ const struct wire_condition *health_find_condition(struct health_conditions cond
                                                    enum wire_condition_kind kind,
                                                    const char *detail);
 
+/* Those of a controller, as a broker has passed them on. */
+struct health_conditions health_controller_conditions(const struct health_facts *facts, int32_t id);
+
 /* It is at a connection limit, or has no descriptors. */
 bool health_takes_no_connections(const struct health_facts *facts, int32_t id);
+
+/* ---- the controllers' settings (settings.c) ---- */
+
+/* The controllers that have reported settings and are no brokers, by id. */
+struct metadata_ids health_dedicated_controllers(const struct health_facts *facts,
+                                                 struct arena *arena);
+
+/* The value is null for a setting that controllers do not report. */
+struct health_setting health_controller_setting(const struct health_facts *facts, int32_t id,
+                                                const char *name);
 
 /* ---- who is at fault (blame.c) ---- */
 
@@ -134,6 +147,7 @@ void health_check_refusals(const struct evaluation *e);
 void health_check_conditions(const struct evaluation *e);
 void health_check_failovers(const struct evaluation *e);
 void health_check_replicas(const struct evaluation *e);
+void health_check_exposure(const struct evaluation *e);
 void health_check_disks(const struct evaluation *e);
 void health_check_set_aside(const struct evaluation *e);
 void health_check_authorizers(const struct evaluation *e);

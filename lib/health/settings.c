@@ -1,10 +1,12 @@
 /* Findings about settings that differ between brokers, have no effect, or limit throughput. */
 #include <stdlib.h>
 
+#include "base/grow.h"
 #include "base/map.h"
 #include "base/text.h"
 #include "health/outlook.h"
 #include "health/private.h"
+#include "metadata/settings/roles.h"
 #include "metadata/settings/unsupported.h"
 #include "base/search.h"
 
@@ -36,19 +38,93 @@ static bool is_own(struct slice name)
 struct health_setting health_setting_of(const struct wire_describe_configs_response_results *all,
                                         const char *name)
 {
-    struct health_setting found = {SLICE_NULL, SETTINGS_SOURCE_DEFAULT, SLICE_NULL};
+    struct health_setting found = {.source = SETTINGS_SOURCE_DEFAULT};
     for (int32_t i = 0; all != NULL && i < all->configs_count; i++) {
         const ENTRY *entry = &all->configs[i];
         if (slice_eq_str(entry->name, name)) {
-            found = (struct health_setting){entry->value, entry->config_source, SLICE_NULL};
-            for (int32_t k = 0; k < entry->synonyms_count; k++) {
+            found = (struct health_setting){.value = entry->value, .source = entry->config_source};
+            for (int32_t k = entry->synonyms_count - 1; k >= 0; k--) {
                 if (entry->synonyms[k].source == SETTINGS_SOURCE_STATIC) {
                     found.in_file = entry->synonyms[k].value;
+                    found.name_in_file = entry->synonyms[k].name;
                 }
             }
         }
     }
     return found;
+}
+
+struct metadata_ids health_dedicated_controllers(const struct health_facts *facts,
+                                                 struct arena *arena)
+{
+    int32_t *ids = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < facts->broker_count; i++) {
+        const struct wire_describe_broker_stats_response *stats = facts->brokers[i].stats;
+        for (int32_t k = 0; stats != NULL && k < stats->links_count; k++) {
+            const struct wire_probed_link *link = &stats->links[k];
+            struct health_conditions said = {link->conditions, link->conditions_count};
+            if (health_find_condition(said, WIRE_CONDITION_SETTING, NULL) != NULL &&
+                health_find_broker(facts, link->node_id) == NULL &&
+                !ids_contain(ids, (int32_t)count, link->node_id)) {
+                ids = GROW(arena, ids, count);
+                ids[count++] = link->node_id;
+                qsort(ids, count, sizeof *ids, order_i32);
+            }
+        }
+    }
+    return (struct metadata_ids){ids, count};
+}
+
+struct health_setting health_controller_setting(const struct health_facts *facts, int32_t id,
+                                                const char *name)
+{
+    struct health_conditions said = health_controller_conditions(facts, id);
+    struct health_setting found = {.source = SETTINGS_SOURCE_DEFAULT};
+    for (int32_t i = 0; i < said.count; i++) {
+        struct slice key;
+        struct slice value = said.items[i].detail;
+        if (said.items[i].kind == WIRE_CONDITION_SETTING && text_item(&value, '=', &key) &&
+            slice_eq_str(key, name)) {
+            found.source = (int8_t)said.items[i].value;
+            found.value = value;
+            found.in_file = found.source == SETTINGS_SOURCE_STATIC ? value : SLICE_NULL;
+        }
+    }
+    bool is_hidden = !slice_is_null(found.value) && found.source != SETTINGS_SOURCE_BROKER;
+    for (size_t i = 0; is_hidden && i < facts->broker_count; i++) {
+        struct health_setting stored = health_setting_of(facts->brokers[i].settings, name);
+        if (stored.source == SETTINGS_SOURCE_CLUSTER) {
+            stored.in_file = found.in_file;
+            return stored;
+        }
+    }
+    return found;
+}
+
+/* Clients are shown the broker's value, and get the controller's. A setting that only controllers
+ * read belongs into their files alone, unless topics describe it. */
+static void compare_controller(const struct evaluation *e, const struct health_broker *broker,
+                               int32_t id)
+{
+    static const char *const names[] = {WIRE_CONTROLLER_SETTINGS};
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        struct health_setting shown = health_setting_of(broker->settings, names[i]);
+        struct health_setting used = health_controller_setting(e->facts, id, names[i]);
+        bool is_shared = settings_roles_of(names[i]) != SETTINGS_CONTROLLER ||
+                         settings_find(SETTINGS_TOPIC, slice_str(names[i])) != NULL;
+        if (!slice_is_null(shown.value) && !slice_is_null(used.value) &&
+            !text_eq_any_case(shown.value, used.value) &&
+            (shown.source == SETTINGS_SOURCE_STATIC ||
+             (used.source == SETTINGS_SOURCE_STATIC && is_shared))) {
+            health_warn(health_add(e->report, HEALTH_SETTINGS, health_node_name(e, id),
+                                   "%s is \"%.*s\" there and \"%.*s\" on broker %" PRId32, names[i],
+                                   SLICE_ARG(used.value), SLICE_ARG(shown.value), broker->id),
+                        "controller_differs", HEALTH_NOBODY,
+                        "the controller acts on its own value, and clients are shown the broker's: "
+                        "make the files agree, and restart the nodes whose file has changed");
+        }
+    }
 }
 
 /* A stored value hides the file's, and the controller stores the first value that it sees. */
@@ -202,6 +278,10 @@ void health_check_settings(const struct evaluation *e)
     }
     for (size_t i = 0; i < ARRAY_LEN(of_vendor); i++) {
         map_fini(&of_vendor[i].entries);
+    }
+    struct metadata_ids controllers = health_dedicated_controllers(e->facts, e->arena);
+    for (size_t i = 0; first != NULL && i < controllers.count; i++) {
+        compare_controller(e, first->broker, controllers.items[i]);
     }
     if (first != NULL && e->report->count == count_before) {
         health_add(e->report, HEALTH_SETTINGS, "all brokers", "consistent");

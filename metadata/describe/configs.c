@@ -213,6 +213,9 @@ static void add_all(const struct describing *d)
     while (settings_next(d->scope, &at) != NULL) {
         rows++;
     }
+    if (d->scope != SETTINGS_SERVER && d->resource->configuration_keys_count > 0) {
+        rows = (int32_t)min_i64(rows, d->resource->configuration_keys_count);
+    }
     d->result->configs =
         wire_new_array(&wire_msg_describe_configs_response_results_configs, d->arena, rows);
     at = 0;

@@ -20,8 +20,8 @@ podSecurityContext: {}
 openshift: false
 
 controllers:
-  replicas: 3 # fixed at installation, as are storage and storageClass
-  storage: 10Gi
+  replicas: 3 # fixed at installation, as is storageClass
+  storage: 10Gi # to grow it, see docs/operators/kubernetes.md
   storageClass: ""
   resources:
     requests: {cpu: 250m, memory: 1Gi}

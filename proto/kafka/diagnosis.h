@@ -44,7 +44,16 @@ enum wire_condition_kind {
     WIRE_CONDITION_COPY = 30,          /* Detail: the addresses of a controller and of its copy */
     WIRE_CONDITION_TMPFS = 32,         /* Detail: a directory of its logs that is in memory */
     WIRE_CONDITION_SYNC_TIME = 33,     /* no fault. Detail: a log directory; Value: milliseconds */
+    /* No fault. Detail: NAME=VALUE, as a controller has it where the cluster stores no value for
+     * all nodes; Value: its source, as in DescribeConfigs. */
+    WIRE_CONDITION_SETTING = 40,
+    WIRE_CONDITION_DEV = 41, /* no fault: it is a broker of `craft dev` */
 };
+
+/* The settings that a controller acts on, and reports with WIRE_CONDITION_SETTING. */
+#define WIRE_CONTROLLER_SETTINGS \
+    "unclean.leader.election.enable", "default.replication.factor", "min.insync.replicas", \
+        "num.partitions", "delete.topic.enable", "auto.leader.rebalance.enable"
 
 /* Failovers.Kind: why the controller has acted against a broker. */
 enum wire_failover_kind {

@@ -39,6 +39,7 @@ READS = [
     Read("broker log-dirs", "broker-3", True, in_ci=True),
     Read("rebalance plan", "", True),  # a plan without all sizes could fill a disk
     Read("rebalance status"),
+    Read("topic harden --all --dry-run", "", True),
     Read("restore --list-backups"),
     Read("archive status", "GENERATION"),
     Read("archive verify", each=(1, "topics")),
@@ -215,5 +216,6 @@ NOT_RUN = {
         "kafka-dump-log, kafka-storage, kafka-server-start, kafka-server-stop",
     "they need Apache Kafka": "migrate plan, migrate status, migrate finalize",
     "they need a second or a replaced disk, a removed voter, a held archive or a failed mirror":
-        "broker drain-dir, quorum replace, quorum unregister, archive release, mirror recopy",
+        "broker drain-dir, broker balance-dirs, quorum replace, quorum unregister, "
+        "archive release, mirror recopy",
 }

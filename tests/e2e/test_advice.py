@@ -28,7 +28,7 @@ NO_COMMAND = {
         "connections_refused",
     "a node's file must change, and the node must restart":
         "wrong_address loopback_address anonymous_super_user no_authorizer directory_failed "
-        "store_missing controller_without_store controller_duplicate",
+        "store_missing controller_without_store controller_duplicate controller_differs",
     "the groups file, the directory or the issuer of tokens needs attention":
         "groups_file_refused deny_without_group ldap_unavailable issuer_keys_unreadable",
     "a process must be started or stopped":
@@ -242,7 +242,7 @@ def topics_come_to_tolerate_a_failure(cluster: Cluster) -> None:
     strict, is_intact = filled(cluster, "1:2:3", "min.insync.replicas=3")
     follow(cluster.bootstrap, "min_isr_needs_all", is_intact, target=strict)
     sole, is_intact = filled(cluster, "1")
-    follow(cluster.bootstrap, "sole_replica", is_intact)
+    follow(cluster.bootstrap, "exposed", is_intact)
     for topic in strict, sole:
         delete(cluster, topic)
 
@@ -329,7 +329,7 @@ def what_is_left_unsafe_is_visible(_: Cluster) -> None:
     others = [filled(cluster, "1:2")[0], filled(cluster, "1:2:3", "min.insync.replicas=1")[0]]
     sole, _is_intact = filled(cluster, "2")
     said = at(cluster, "upgrade", "plan")[1]
-    assert f"in these topics (1): {wide}" in said and f"one replica (1): {sole}" in said, said
+    assert f"in these topics (1): {wide}" in said and "Reason: one replica" in said, said
     assert "twice" in said, said
     wait_for(lambda: len(re.findall(r"broker \d: logs: \d; a sync takes",
                                     at(cluster, "upgrade", "plan")[1])) == 3,

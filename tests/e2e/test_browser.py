@@ -783,7 +783,8 @@ def users_see_what_acls_allow(_cluster: Cluster) -> None:
     assert guarded.craft("config", "set", "broker", "2", "message.max.bytes=99999", *config)[0] == 0
     health = seen("/console/health", admin.split(";")[0])[1]
     assert all(word in health for word in ['"open"', '"closed"', "99999"]), health
-    assert json.loads(seen("/console/health", mine)[1]) == {"complete": False, "findings": []}
+    assert json.loads(seen("/console/health", mine)[1]) == {
+        "complete": False, "exposedTopics": 0, "findings": []}
     send(guarded, "broker-1", "/console/logout", b"{}", Cookie=mine)
     assert seen("/console/topics", mine)[0] == 401, "a session outlives its end"
     log = guarded.log_text("broker-1")

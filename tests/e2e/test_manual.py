@@ -30,7 +30,7 @@ NOT_RUN = [
     ("install#The tarball and the RPM", 1, "needs the tarball: make test-dist"),
     ("install#Monitor", 1, "needs apt and Prometheus: make test-systemd"),
     ("install#As the user kafka", 2, "needs systemd and Apache Kafka: make test-systemd"),
-    ("kubernetes", 11, "needs Kubernetes: make test-kubernetes"),
+    ("kubernetes", 12, "needs Kubernetes: make test-kubernetes"),
     ("containers", 5, "needs Docker: make test-engine, which does not run Testcontainers"),
     ("capacity#Consumers", 1, "settings of an application, not of the cluster"),
     ("troubleshooting#A node crashes", 2, "needs a crash: test_crash.py resolves stacks so"),

@@ -476,6 +476,7 @@ def every_panel_is_right_under_load_and_in_outages(cluster: Watched, watch: Prom
             "Metadata records": {"committed": (committed, committed + 500),
                                  "the slowest node": (committed, committed + 500)},
             "Commit latency": {"mean": (0, 2000)}, "Findings": {"error": ONE},
+            "Topics that can lose records": {"disk": (4, 5), "late_replica": ZERO},
             "ISR shrinks": {"shrinks": ZERO}, "Heartbeat age": {one: (0, 5)},
             "Oldest disk operation": {f"{one} {directory}": ZERO},
             "Unreachable brokers": {f"broker {id}": ZERO for id in (1, 2, 3)}}

@@ -79,7 +79,7 @@ def only_the_last_step_brings_the_defaults_to_a_cluster_of(commit: str) -> None:
 
     for node in cluster.nodes:
         said = at(cluster, "upgrade", "plan")[1]
-        assert "in these topics (1): wide" in said and "one replica (1): sole" in said, said
+        assert "in these topics (1): wide" in said and "Reason: one replica" in said, said
         restart_from(cluster, node, BIN)
     assert in_effect() == [str(2**63 - 1), "1"]
     with without_a_failed_write(cluster, wide), without_a_failed_write(cluster, sole):

@@ -74,7 +74,7 @@ def a_local_cluster_gives_three_replicas() -> None:
     assert "tolerate a broker failure" in cluster.craft("doctor", "-b", cluster.bootstrap)[1]
     create_topic(cluster, "single", 2, 1)
     report = cluster.craft("doctor", "-b", cluster.bootstrap)[1]
-    assert "only one replica: 2, for example in single" in report, report
+    assert "single. Reason: one replica" in report, report
 
 
 @case

@@ -122,11 +122,12 @@ export const askBrokers = (cluster, api, body) => mapLimited(
 
 export async function getTopics() {
   const { topics } = await get("topics");
-  return topics.map(({ name, id: uuid, readOnly, partitions }) => ({
+  return topics.map(({ name, id: uuid, readOnly, exposure, partitions }) => ({
     name,
     uuid,
     internal: name.startsWith("__"),
     readOnly, /* why, if it is */
+    exposure, /* with what it can lose acknowledged records, if it can */
     partitions: partitions.map(([leader, replicas, isr], id) =>
       ({ topic: name, id, leader, replicas, isr })),
   }));

@@ -107,12 +107,13 @@ export function overview() {
 
   async function refresh(cluster) {
     /* The findings are shown first: the other requests may wait long for a node that is down. */
-    const [topics, groups, quorum, stats, logDirs] = await Promise.all([getTopics(), getGroups(),
+    const [topics, groups, quorum, stats, logDirs, checked] = await Promise.all([getTopics(), getGroups(),
       attempt(getQuorum()), askBrokers(cluster, "DescribeBrokerStats", () => ({ includeSamples: true })),
       askBrokers(cluster, "DescribeLogDirs", () => ({ topics: [] })),
       get("health").then((verdict) => {
         showHealth(health, verdict);
         mirrors.update(verdict.mirrors);
+        return verdict;
       })]);
     const partitions = topics.flatMap((topic) => topic.partitions);
     const dirs = dirsOf(logDirs);
@@ -127,6 +128,7 @@ export function overview() {
       ["Topics", [link(number(topics.length - internal.length), "topics"), others(internal)]],
       ["Partitions", [number(partitions.length - internalPartitions.length), others(internalPartitions)]],
       ["Under-replicated", known(partitions.filter((p) => p.isr.length < p.replicas.length).length)],
+      ["Can lose records", link(`${checked.complete ? "" : "at least "}${count(checked.exposedTopics, "topic")}`, "topics")],
       ["Groups", link(`${groups.missing || groups.truncated ? "at least " : ""}${number(groups.length)}`, "groups")]]));
     const reporting = stats.filter(({ value }) => value?.sampleMs > 0);
     const fenced = cluster.brokers.filter(({ state }) => state === "fenced")

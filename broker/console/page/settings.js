@@ -11,6 +11,12 @@ const TOPIC_SOURCE = 1;
 const DEFAULT_SOURCE = 5;
 const SOURCES = { 1: "topic", 2: "broker (dynamic)", 3: "cluster default", 4: "broker's file", 5: "default" };
 
+/* What a weaker value gives up. */
+const STAKES = {
+  "min.insync.replicas": "With 1, the loss of one disk can lose acknowledged records.",
+  "flush.messages": "With any value but 1, a power cut can lose acknowledged records.",
+  "unclean.leader.election.enable": "With true, a replica that comes back late can lead, which loses acknowledged records." };
+
 const UNITS = [["d", 86400000], ["h", 3600000], ["min", 60000], ["m", 60000], ["s", 1000], ["ms", 1]];
 const isDuration = (name) => name.endsWith(".ms");
 
@@ -37,7 +43,8 @@ const alter = (topic, config) => change("IncrementalAlterConfigs",
 
 const edit = (topic, { name, value, documentation }) => formDialog({
   title: `Set ${name}`, action: "Save",
-  fields: [note(documentation ?? ""), field(`Value for ${topic}`, input("value", { value: value ?? "" })),
+  fields: [note(documentation ?? ""), name in STAKES && h("p.exposure", {}, STAKES[name]),
+    field(`Value for ${topic}`, input("value", { value: value ?? "" })),
     isDuration(name) && note("In milliseconds, or with a unit: 30s, 15min, 12h, 7d.")],
   async submit(values) {
     const wanted = parseSetting(name, values.value);

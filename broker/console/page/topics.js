@@ -63,6 +63,7 @@ export function topics(_path, cluster) {
     { title: "Topic", value: (t) => t.name,
       show: (t) => t.readOnly ? [topicLink(t.name), " ", readOnlyBadge(t.readOnly)] : topicLink(t.name) },
     { title: "Health", value: (t) => t.health[0], show: (t) => badge(...t.health.slice(1)) },
+    { title: "Can lose records with", value: (t) => t.exposure ?? "", show: (t) => t.exposure && h("span.exposure", {}, t.exposure) },
     { title: "Partitions", numeric: true, value: (t) => t.partitions.length },
     { title: "Replicas", numeric: true, value: (t) => t.partitions[0]?.replicas.length },
     { title: "Size", numeric: true, value: (t) => t.bytes, format: bytes },
@@ -128,6 +129,7 @@ export function topic([name], cluster) {
     LAG_COLUMN] });
   const omitted = note("");
   const mark = h("span");
+  const risk = h("p.exposure");
   const produce = produceButton(name);
   const tiers = topicTiers();
   const config = settings(TOPIC, name, cluster.changes);
@@ -141,10 +143,11 @@ export function topic([name], cluster) {
     title: name,
     elements: [h("header", {}, h("h1", {}, name), mark, messagesLink(name, ""),
       cluster.changes && [produce, button("Delete topic", remove)]),
-    facts, section("Partitions", list.element), tiers.element, section("Groups", readers.element, omitted), config.element],
+    risk, facts, section("Partitions", list.element), tiers.element, section("Groups", readers.element, omitted), config.element],
     async refresh(now) {
-      const { partitions, readOnly } = await getTopic(name);
+      const { partitions, readOnly, exposure } = await getTopic(name);
       fill(mark, readOnlyBadge(readOnly));
+      fill(risk, exposure !== undefined && `It can lose acknowledged records with ${exposure}.`);
       produce.hidden = readOnly !== undefined;
       const [rows, groups, configs] = await Promise.all([addDetails(now, name, partitions), getGroups(), config.refresh()]);
       fill(facts, tiles([["Health", healthBadge(partitions)], ["Partitions", number(partitions.length)],

@@ -1,10 +1,48 @@
-/* craft broker drain-dir: moves all replicas of a log directory to the broker's other ones. */
+/* craft broker drain-dir, balance-dirs: move replicas between the log directories of a broker. */
 #include <stdio.h>
 
 #include "cli/client/admin/log_dirs.h"
+#include "metadata/disk_limits.h"
 
 /* Responses are kept until the command ends, so a long drain asks less and less often. */
 enum { PAUSE_MS_MIN = 100, PAUSE_MS_MAX = 30 * 1000, ELAPSED_PER_PAUSE = 10 };
+
+static struct log_dirs describe(struct cli *cli, int32_t broker)
+{
+    struct log_dirs dirs;
+    client_restart_clock(cli);
+    ask_need(cli, NULL, log_dirs_describe(cli, broker, &dirs));
+    return dirs;
+}
+
+static void start_move(struct cli *cli, const struct log_dir_move *move)
+{
+    client_restart_clock(cli);
+    enum err e = log_dirs_move(cli, move);
+    if (e != ERR_REPLICA_NOT_AVAILABLE) { /* it was deleted or reassigned meanwhile */
+        ask_need(cli, NULL, e);
+    }
+}
+
+/* Calls `count_left` until it returns 0. */
+static void wait_for(struct cli *cli, int32_t broker, int32_t (*count_left)(struct cli *, int32_t))
+{
+    int64_t began_ms = client_now_ms(cli);
+    for (int32_t left, reported = 0; (left = count_left(cli, broker)) > 0; reported = left) {
+        if (left != reported) {
+            cli_say(cli, "%" PRId32 " replicas are still to be moved", left);
+        }
+        int64_t pause_ms = (client_now_ms(cli) - began_ms) / ELAPSED_PER_PAUSE;
+        client_pause(cli, min_i64(max_i64(pause_ms, PAUSE_MS_MIN), PAUSE_MS_MAX));
+    }
+}
+
+static bool is_open(const struct log_dir *dir)
+{
+    return dir->error == ERR_NONE && !dir->is_cordoned;
+}
+
+/* ---- drain-dir ---- */
 
 static const struct log_dir *find_source(struct cli *cli, const struct log_dirs *dirs)
 {
@@ -43,8 +81,8 @@ static const struct log_dir *choose_target(struct cli *cli, struct log_dirs *dir
     struct log_dir *best = NULL;
     for (int32_t i = 0; i < dirs->count; i++) {
         struct log_dir *dir = &dirs->items[i];
-        bool is_open = dir != source && dir->error == ERR_NONE && !dir->is_cordoned;
-        if (is_open && (best == NULL || dir->usable_bytes > best->usable_bytes)) {
+        if (dir != source && is_open(dir) &&
+            (best == NULL || dir->usable_bytes > best->usable_bytes)) {
             best = dir;
         }
     }
@@ -62,9 +100,7 @@ static const struct log_dir *choose_target(struct cli *cli, struct log_dirs *dir
  * directory has. */
 static int32_t start_moves(struct cli *cli, int32_t broker)
 {
-    struct log_dirs dirs;
-    client_restart_clock(cli);
-    ask_need(cli, NULL, log_dirs_describe(cli, broker, &dirs));
+    struct log_dirs dirs = describe(cli, broker);
     const struct log_dir *source = find_source(cli, &dirs);
     struct log_dir_move *moves =
         ARENA_ARRAY(&cli->arena, (size_t)source->partition_count + 1, struct log_dir_move);
@@ -79,10 +115,7 @@ static int32_t start_moves(struct cli *cli, int32_t broker)
         }
     }
     for (int32_t i = 0; i < count; i++) {
-        enum err e = log_dirs_move(cli, &moves[i]);
-        if (e != ERR_REPLICA_NOT_AVAILABLE) { /* it was deleted or reassigned meanwhile */
-            ask_need(cli, NULL, e);
-        }
+        start_move(cli, &moves[i]);
     }
     return source->partition_count;
 }
@@ -95,15 +128,8 @@ static void check(struct cli *cli)
 static void drain_dir(struct cli *cli)
 {
     int32_t broker = cli_id(cli, "broker", cli->args.words[0]);
-    int64_t began_ms = client_now_ms(cli);
     cluster_ask_brokers(cli);
-    for (int32_t left, reported = 0; (left = start_moves(cli, broker)) > 0; reported = left) {
-        if (left != reported) {
-            cli_say(cli, "%" PRId32 " replicas are still to be moved", left);
-        }
-        int64_t pause_ms = (client_now_ms(cli) - began_ms) / ELAPSED_PER_PAUSE;
-        client_pause(cli, min_i64(max_i64(pause_ms, PAUSE_MS_MIN), PAUSE_MS_MAX));
-    }
+    wait_for(cli, broker, start_moves);
     printf("%s of broker %" PRId32 " has no replicas\n", cli->args.words[1], broker);
 }
 
@@ -119,4 +145,120 @@ const struct cli_verb cli_broker_drain_dir = {
     .examples = "craft broker drain-dir 4 /mnt/disk-2/craft {B}",
     .check = check,
     .ask = drain_dir,
+};
+
+/* ---- balance-dirs ---- */
+
+enum {
+    REPLICA_BYTES = 1 << 20, /* added to each size, so that empty replicas are spread too */
+    EVEN_PERCENT = 90,       /* of the fullest directory's share, at which another one is even */
+};
+
+/* The part of a directory's file system that its replicas take, with `more` bytes. */
+static double share_of(const struct log_dir *dir, int64_t load, int64_t more)
+{
+    return (double)(load + more) / (double)max_i64(dir->total_bytes, 1);
+}
+
+/* Moves the largest replica of `from` that clearly narrows the difference, and keeps `to` within
+ * the fill limit of a rebalance. A replica that has moved counts as a future one. */
+static bool move_one(struct cli *cli, struct log_dirs *dirs, int64_t *loads, int32_t from,
+                     int32_t to)
+{
+    struct log_dir *source = &dirs->items[from];
+    struct log_dir *target = &dirs->items[to];
+    int64_t reserve = target->total_bytes / 100 *
+                      (100 - METADATA_DISK_DEFAULT_PERCENT + METADATA_DISK_FILL_POINTS);
+    struct log_dir_partition *best = NULL;
+    for (int32_t i = 0; i < source->partition_count; i++) {
+        struct log_dir_partition *p = &source->partitions[i];
+        int64_t bytes = p->size + REPLICA_BYTES;
+        if (!p->is_future && (best == NULL || p->size > best->size) &&
+            (target->total_bytes <= 0 || p->size <= target->usable_bytes - reserve) &&
+            share_of(target, loads[to], bytes / 2) <
+                share_of(source, loads[from], -bytes / 2) * EVEN_PERCENT / 100) {
+            best = p;
+        }
+    }
+    if (best != NULL) {
+        start_move(
+            cli, &(struct log_dir_move){best->topic, best->partition, dirs->broker, target->path});
+        best->is_future = true;
+        loads[from] -= best->size + REPLICA_BYTES;
+        loads[to] += best->size + REPLICA_BYTES;
+        target->usable_bytes -= best->size;
+    }
+    return best != NULL;
+}
+
+/* Tries the pairs of directories by their difference, the widest first. */
+static bool move_next(struct cli *cli, struct log_dirs *dirs, int64_t *loads, int32_t *order)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < dirs->count; i++) {
+        if (is_open(&dirs->items[i])) {
+            int32_t at = count++;
+            double share = share_of(&dirs->items[i], loads[i], 0);
+            for (; at > 0 && share_of(&dirs->items[order[at - 1]], loads[order[at - 1]], 0) > share;
+                 at--) {
+                order[at] = order[at - 1];
+            }
+            order[at] = i;
+        }
+    }
+    for (int32_t from = count - 1; from > 0; from--) {
+        for (int32_t to = 0; to < from; to++) {
+            if (move_one(cli, dirs, loads, order[from], order[to])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static int32_t count_moving(struct cli *cli, int32_t broker)
+{
+    struct log_dirs dirs = describe(cli, broker);
+    int32_t count = 0;
+    for (int32_t i = 0; i < dirs.count; i++) {
+        for (int32_t k = 0; k < dirs.items[i].partition_count; k++) {
+            count += dirs.items[i].partitions[k].is_future;
+        }
+    }
+    return count;
+}
+
+static void balance_dirs(struct cli *cli)
+{
+    int32_t broker = cli_id(cli, "broker", cli->args.words[0]);
+    cluster_ask_brokers(cli);
+    wait_for(cli, broker, count_moving); /* those of an interrupted run */
+    struct log_dirs dirs = describe(cli, broker);
+    int64_t *loads = ARENA_ARRAY(&cli->arena, (size_t)dirs.count + 1, int64_t);
+    int32_t *order = ARENA_ARRAY(&cli->arena, (size_t)dirs.count + 1, int32_t);
+    for (int32_t i = 0; i < dirs.count; i++) {
+        for (int32_t k = 0; k < dirs.items[i].partition_count; k++) {
+            loads[i] += dirs.items[i].partitions[k].size + REPLICA_BYTES;
+        }
+    }
+    int32_t moved = 0;
+    while (move_next(cli, &dirs, loads, order)) {
+        moved++;
+    }
+    wait_for(cli, broker, count_moving);
+    printf("%" PRId32 " replicas of broker %" PRId32 " have moved to another log directory\n",
+           moved, broker);
+}
+
+const struct cli_verb cli_broker_balance_dirs = {
+    .name = "broker balance-dirs",
+    .words = "ID",
+    .about = "Spreads a broker's replicas over its log directories, in proportion to their size",
+    .more = "It leaves out cordoned and failed directories, and fills no disk beyond 75 %. The "
+            "command\n"
+            "waits for the moves; if it is interrupted, they go on.\n"
+            "replica.alter.log.dirs.io.max.bytes.per.second limits the speed.",
+    .examples = "craft broker balance-dirs 4 {B}",
+    .check = check,
+    .ask = balance_dirs,
 };

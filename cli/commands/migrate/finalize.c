@@ -10,7 +10,7 @@
 #include "cli/commands/migrate/remote.h"
 #include "cli/commands/migrate/rolling/rolling.h"
 #include "cli/commands/migrate/survey.h"
-#include "health/outlook.h"
+#include "health/exposure.h"
 #include "metadata/defaults.h"
 
 /* Returns the controllers, if this machine can reach them. */
@@ -75,7 +75,8 @@ static struct remote *open_local(struct migration *m)
     return remote;
 }
 
-static void announce(struct migration *m, struct remote *remote)
+/* Returns what will still be exposed. */
+static struct health_report announce(struct migration *m, struct remote *remote)
 {
     struct local_controller quorum;
     struct migration_survey survey = {.failure = "the controllers cannot be queried"};
@@ -84,8 +85,10 @@ static void announce(struct migration *m, struct remote *remote)
         if (m->image == NULL) { /* ZooKeeper was not read, and the survey needs stored settings */
             m->image = metadata_image_ref(quorum.image);
         }
-        survey = metadata_has_safe_defaults(quorum.image) ? (struct migration_survey){0}
-                                                          : migration_survey(remote, quorum.image);
+        survey = migration_survey(remote, quorum.image);
+        if (metadata_has_safe_defaults(quorum.image)) {
+            survey = (struct migration_survey){.exposed = survey.exposed};
+        }
         metadata_image_unref(quorum.image);
     }
     buf_reset(&m->cli->why);
@@ -94,6 +97,7 @@ static void announce(struct migration *m, struct remote *remote)
     }
     health_outlook_print(&survey.outlook, &out);
     cli_print(m->cli, &out);
+    return survey.exposed;
 }
 
 /* The migration has ended whether or not this succeeds. `remote` may be NULL. */
@@ -162,7 +166,7 @@ static void run_finalize(struct cli *cli)
         need_left(&m);
     }
     remote = remote != NULL ? remote : open_local(&m);
-    announce(&m, remote);
+    struct health_report exposed = announce(&m, remote);
     if (is_rolling) {
         rolling_finalize(remote);
     } else if (!is_finalized && !cli_has(cli, "dry-run")) {
@@ -173,6 +177,9 @@ static void run_finalize(struct cli *cli)
     } else {
         conclude(&m, remote);
     }
+    struct buf out = {0};
+    health_exposure_print(&exposed, &out);
+    cli_print(cli, &out);
     migration_end(&m);
 }
 

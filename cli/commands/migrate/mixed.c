@@ -6,7 +6,8 @@
 #include "cli/client/admin/health.h"
 #include "base/grow.h"
 #include "cli/client/admin/quorum.h"
-#include "health/outlook.h"
+#include "cli/frame/hints.h"
+#include "health/exposure.h"
 #include "metadata/defaults.h"
 #include "metadata/record/format.h"
 #include "metadata/metadata.h"
@@ -247,6 +248,9 @@ void mixed_foresee(struct mixed *m)
         m->outlook.arena = &m->cli->arena;
         m->removes_minimum = m->has_elr && health_minimum_is_leftover(site.facts);
         health_outlook(&site, &m->outlook);
+        m->exposed =
+            (struct health_report){.arena = &m->cli->arena, .connection = hints_connection(m->cli)};
+        health_foresee_exposure(&site, &m->exposed);
     }
 }
 

@@ -20,6 +20,7 @@ struct mixed {
     struct migrate_findings findings;
     struct health_report refused; /* clients with unsupported versions; only for status */
     struct health_report outlook; /* of mixed_foresee() */
+    struct health_report exposed; /* likewise */
     bool removes_minimum;         /* the same: `finalize` removes the cluster-wide one */
     struct buf idle; /* settings of Apache Kafka's nodes that have no effect in craft */
 };

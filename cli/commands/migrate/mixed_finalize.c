@@ -5,7 +5,7 @@
 #include "cli/client/admin/configs.h"
 #include "cli/client/admin/features.h"
 #include "cli/commands/migrate/mixed.h"
-#include "health/outlook.h"
+#include "health/exposure.h"
 #include "metadata/record/format.h"
 #include "metadata/metadata.h"
 
@@ -111,5 +111,7 @@ void mixed_finalize(struct cli *cli)
         puts("There is no way back any more.");
         raise_features(&m);
     }
+    health_exposure_print(&m.exposed, &out);
+    cli_print(cli, &out);
     mixed_end(&m);
 }

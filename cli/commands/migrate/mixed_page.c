@@ -7,7 +7,7 @@
 #include "cli/commands/migrate/remote.h"
 #include "cli/commands/migrate/units.h"
 #include "cli/client/admin/health.h"
-#include "health/outlook.h"
+#include "health/exposure.h"
 #include "metadata/metadata.h"
 #include "store/fs/cause.h"
 
@@ -138,6 +138,7 @@ static void print_page(const struct mixed *m, const struct migrate_next *next, b
         (void)migration_print(&m->findings, MIGRATE_LOSS, "Will not be migrated", out);
         (void)migration_print(&m->findings, MIGRATE_NOTE, "Good to know", out);
         health_outlook_print(&m->outlook, out);
+        health_exposure_print(&m->exposed, out);
     }
     buf_printf(out, "\nNext: %s\n", next_text(m, next, commands));
     for (size_t i = 0; i < json_array_size(commands); i++) {
@@ -155,7 +156,7 @@ static void print_json(const struct mixed *m, const struct migrate_next *next, s
     fill(m, &table);
     const char *text = next_text(m, next, commands);
     table_print_json(
-        json_pack("{s:o, s:s?, s:s, s:I, s:I, s:I, s:o, s:o, s:b, s:s, s:o, s:o, s:o, s:o}",
+        json_pack("{s:o, s:s?, s:s, s:I, s:I, s:I, s:o, s:o, s:b, s:s, s:o, s:o, s:o, s:o, s:o}",
                   "cluster", table_json_text(m->cluster_id), "metadataVersion",
                   metadata_level_name(m->metadata_version), "encoding",
                   m->cluster.is_craft_encoding ? "craft" : "kafka", "partitions",
@@ -165,7 +166,8 @@ static void print_json(const struct mixed *m, const struct migrate_next *next, s
                   migration_findings_json(&m->findings), "isSafe", is_safe(m, next), "next", text,
                   "node", next->node == NULL ? json_null() : json_integer(next->node->id),
                   "commands", commands, "refusedClients", migration_report_json(&m->refused),
-                  "atFinalize", migration_report_json(&m->outlook)),
+                  "atFinalize", migration_report_json(&m->outlook), "exposed",
+                  migration_report_json(&m->exposed)),
         out);
     table_fini(&table);
 }

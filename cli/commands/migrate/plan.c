@@ -9,7 +9,7 @@
 #include "cli/commands/migrate/remote.h"
 #include "cli/commands/migrate/running.h"
 #include "cli/commands/migrate/units.h"
-#include "health/outlook.h"
+#include "health/exposure.h"
 #include "metadata/metadata.h"
 #include "metadata/settings/unsupported.h"
 #include "migrate/principals.h"
@@ -29,6 +29,7 @@ struct plan {
     struct migration m;
     bool has_served; /* with craft */
     struct new_settings written;
+    struct health_report exposed;
     struct health_report outlook;
 };
 
@@ -151,6 +152,7 @@ static void print_page(struct plan *plan, struct buf *out)
     for (size_t i = 0; i < plan->written.count; i++) {
         buf_printf(out, "%s  %s\n", i == 0 ? "\nWritten\n" : "", plan->written.files[i]);
     }
+    health_exposure_print(&plan->exposed, out);
     buf_printf(out, "\nNext: %s\n", next_step(plan));
 }
 
@@ -171,6 +173,7 @@ static void print_json(struct plan *plan, struct buf *out)
     json_object_set_new(root, "moves", counts);
     json_object_set_new(root, "findings", migration_findings_json(&m->findings));
     json_object_set_new(root, "atFinalize", migration_report_json(&plan->outlook));
+    json_object_set_new(root, "exposed", migration_report_json(&plan->exposed));
     for (size_t i = 0; i < plan->written.count; i++) {
         json_array_append_new(written, table_json_text(slice_str(plan->written.files[i])));
     }
@@ -242,6 +245,7 @@ static void check_stopped(struct plan *plan)
         const struct migrate_broker *broker = m->sources[m->source_count - 1];
         struct settings_view view = {broker->settings, m->image, broker->id, 0};
         health_outlook(&(struct health_site){.view = &view}, &plan->outlook);
+        health_foresee_exposure(&(struct health_site){.view = &view}, &plan->exposed);
     }
     plan->written = new_settings_make(m);
     migrate_find(
@@ -252,7 +256,7 @@ static void check_stopped(struct plan *plan)
 
 static void run_plan(struct cli *cli)
 {
-    struct plan plan = {.outlook.arena = &cli->arena};
+    struct plan plan = {.outlook.arena = &cli->arena, .exposed.arena = &cli->arena};
     struct migration *m = &plan.m;
     struct buf out = {0};
     new_settings_check_options(cli);

@@ -4,7 +4,7 @@
 #include "base/grow.h"
 #include "cli/client/admin/health.h"
 #include "cli/commands/migrate/running.h"
-#include "health/outlook.h"
+#include "health/exposure.h"
 
 const char *migration_held_records(const struct health_facts *facts, struct arena *arena)
 {
@@ -61,6 +61,12 @@ static void observe(struct cli *cli, const struct observer_target *target,
     }
     health_find_refused_clients(facts, &out->refused);
     health_outlook(&(struct health_site){.facts = facts}, &out->outlook);
+    const char *const connection[] = {
+        "--bootstrap-server",
+        client_address(&cli->arena, slice_str(target->servers->host), target->servers->port), NULL};
+    out->exposed.connection = connection;
+    health_foresee_exposure(&(struct health_site){.facts = facts}, &out->exposed);
+    out->exposed.connection = NULL;
     out->held = migration_held_records(facts, &cli->arena);
     observer_close(observer);
 }
@@ -69,7 +75,8 @@ struct migration_survey migration_survey(struct remote *remote, const struct met
 {
     struct migration *m = remote->m;
     struct arena *arena = &m->cli->arena;
-    struct migration_survey out = {.refused.arena = arena, .outlook.arena = arena};
+    struct migration_survey out = {
+        .refused.arena = arena, .outlook.arena = arena, .exposed.arena = arena};
     struct migrate_broker of_craft = {.settings = remote->settings, .id = -1};
     struct settings *settings =
         running_credentials(m, m->source_count > 0 ? m->sources[m->source_count - 1] : &of_craft);

@@ -11,6 +11,7 @@ struct migration_survey {
     const char *failure;          /* NULL: some broker has responded, or none is unfenced */
     struct health_report refused; /* clients with unsupported versions */
     struct health_report outlook; /* of health/outlook.h */
+    struct health_report exposed; /* once the features are raised */
     const char *held;             /* see below */
 };
 

@@ -37,7 +37,9 @@ static void apply(struct cli *cli)
     }
     throttle_release(cli, SLICE_NULL); /* of an interrupted run */
     drained_undo_for(cli, moves);
-    carry_out(cli, moves, has_file ? REASSIGNMENTS_MAY_RESIZE : REASSIGNMENTS_KEEP_SIZE_IF_ABLE);
+    carry_out(cli, moves,
+              carry_options_of(cli, has_file ? REASSIGNMENTS_MAY_RESIZE
+                                             : REASSIGNMENTS_KEEP_SIZE_IF_ABLE));
     if (!cli->has_failed) {
         printf(moves->count == 0 ? "all is even: nothing moved\n" : "%" PRId32 " partitions done\n",
                moves->count);

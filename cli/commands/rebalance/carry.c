@@ -6,11 +6,19 @@
 #include <unistd.h>
 
 #include "cli/client/admin/election.h"
+#include "cli/client/admin/log_dirs.h"
 #include "cli/client/admin/throttle.h"
 #include "cli/commands/rebalance/arrival.h"
 #include "base/search.h"
 
-enum { BATCH_USUAL = 20, PAUSE_MS_MIN = 50, PAUSE_MS_MAX = 1000 };
+enum {
+    BATCH_USUAL = 20,
+    PAUSE_MS_MIN = 50,
+    PAUSE_MS_MAX = 1000,
+    /* Responses are kept until the command ends, so a long move is measured less and less often. */
+    MEASURE_MS_MIN = 5000,
+    ELAPSED_PER_MEASURE = 4,
+};
 
 struct carrier {
     struct cli *cli;
@@ -96,12 +104,12 @@ static const struct wire_list_partition_reassignments_response *ask_moves(struct
     return reassignments_need(cli);
 }
 
-static void throttle(struct cli *cli, const struct parts *batch, struct slice *undo)
+static void throttle(struct cli *cli, const struct parts *batch, int64_t rate, struct slice *undo)
 {
     bool is_first = slice_is_null(*undo);
     client_restart_clock(cli);
     cluster_ask(cli, parts_topics(batch, &cli->arena), batch->count);
-    if (!throttle_set(cli, batch, NULL, cli_number(cli, "throttle", 0), undo) && is_first) {
+    if (!throttle_set(cli, batch, NULL, rate, undo) && is_first) {
         cli_say(cli, "craft.throttle.undo cannot be set: after an interruption, remove the "
                      "throttles yourself");
     }
@@ -151,12 +159,49 @@ static int32_t count_moving(const struct wire_list_partition_reassignments_respo
     return count;
 }
 
+/* Returns the bytes that the leaders have and the new replicas lack. */
+static int64_t count_missing(struct cli *cli, const struct parts *batch)
+{
+    struct log_dir_sizes sizes = {0};
+    int64_t bytes = 0;
+    cluster_ask(cli, parts_topics(batch, &cli->arena), batch->count);
+    for (int32_t i = 0; i < batch->count; i++) {
+        const struct part *part = &batch->items[i];
+        const struct wire_metadata_response_topics_partitions *now =
+            cluster_find_partition(cli, part->topic, part->partition);
+        for (int32_t k = 0; now != NULL && now->leader_id >= 0 && k < part->replica_count; k++) {
+            if (!ids_contain(now->isr_nodes, now->isr_nodes_count, part->replicas[k])) {
+                int64_t copied = max_i64(log_dirs_size(cli, &sizes, part->replicas[k], part), 0);
+                bytes += max_i64(log_dirs_size(cli, &sizes, now->leader_id, part) - copied, 0);
+            }
+        }
+    }
+    return bytes;
+}
+
 static void wait_for(struct carrier *c, const struct parts *batch)
 {
     int64_t pause_ms = PAUSE_MS_MIN;
+    int64_t began_ms = client_now_ms(c->cli);
+    int64_t measure_ms = began_ms + MEASURE_MS_MIN;
+    int64_t missing = INT64_MAX;
     int32_t moving;
     while ((moving = count_moving(ask_moves(c->cli), batch)) > 0) {
         show(c, c->done + batch->count - moving);
+        int64_t now_ms = client_now_ms(c->cli);
+        if (now_ms >= measure_ms) {
+            int64_t before = missing;
+            missing = count_missing(c->cli, batch);
+            measure_ms =
+                now_ms + max_i64((now_ms - began_ms) / ELAPSED_PER_MEASURE, MEASURE_MS_MIN);
+            if (missing >= before) {
+                cli_say(c->cli,
+                        "the moves do not gain: %" PRId64 " bytes are missing, after %" PRId64
+                        " before. If all brokers run, interrupt this and repeat it with a higher "
+                        "--throttle",
+                        missing, before);
+            }
+        }
         client_pause(c->cli, pause_ms);
         pause_ms = min_i64(2 * pause_ms, PAUSE_MS_MAX);
     }
@@ -178,22 +223,32 @@ void carry_elect(struct cli *cli, const struct parts *moves)
 
 /* ---- all of them ---- */
 
-void carry_out(struct cli *cli, struct parts *moves, enum reassignments_size size)
+struct carry_options carry_options_of(const struct cli *cli, enum reassignments_size size)
+{
+    return (struct carry_options){.size = size,
+                                  .rate = cli_number(cli, "throttle", 0),
+                                  .batch = (int32_t)cli_number(cli, "batch", 0)};
+}
+
+void carry_out(struct cli *cli, struct parts *moves, struct carry_options options)
 {
     struct carrier c = {.cli = cli, .total = moves->count, .shown = -1};
     struct parts ended = {0};
     struct slice undo = SLICE_NULL;
-    int32_t step = (int32_t)cli_number(cli, "batch", BATCH_USUAL);
+    int32_t step = options.batch > 0 ? options.batch : BATCH_USUAL;
     for (int32_t at = 0; at < moves->count; at += step) {
         struct parts batch = {.items = moves->items + at,
                               .count = (int32_t)min_i64(step, moves->count - at)};
-        if (cli_has(cli, "throttle")) {
-            throttle(cli, &batch, &undo);
+        parts_sort(&batch);
+        if (options.rate > 0) {
+            throttle(cli, &batch, options.rate, &undo);
         }
-        begin(cli, &batch, size);
+        begin(cli, &batch, options.size);
         wait_for(&c, &batch);
         throttle_release(cli, undo);
-        carry_elect(cli, &batch);
+        if (!options.keeps_leaders) {
+            carry_elect(cli, &batch);
+        }
         for (int32_t i = 0; i < batch.count; i++) {
             const struct part *part = &batch.items[i];
             *parts_add(&ended, &cli->arena, part->topic, part->partition) = *part;

@@ -11,13 +11,23 @@
                 "limit each broker's reassignment traffic, in bytes per\nsecond"), \
         ARGS_NUMBER("batch", "N", 1, 100000, "partitions to move at a time; default: 20")
 
+struct carry_options {
+    enum reassignments_size size;
+    int64_t rate;       /* bytes per second and broker; 0: no throttle */
+    int32_t batch;      /* partitions at a time; 0: the default */
+    bool keeps_leaders; /* no election follows a move */
+};
+
+/* Returns what CARRY_OPTIONS say. */
+struct carry_options carry_options_of(const struct cli *cli, enum reassignments_size size);
+
 /* SIGINT and SIGTERM end the command from now on, with a sentence about what goes on and how. */
 void carry_mind_signals(struct cli *cli);
 
 /* Returns when every partition lives where it shall, the brokers know it, and throttles are taken
  * back. What is there already, or on its way, is not begun again. What the cluster refuses, or
  * somebody gives up meanwhile, is told, and fails the command in the end. */
-void carry_out(struct cli *cli, struct parts *moves, enum reassignments_size size);
+void carry_out(struct cli *cli, struct parts *moves, struct carry_options options);
 
 /* Tells what the cluster refused, but for the error that is `expected`. */
 void carry_complain(struct cli *cli, const struct parts *parts, enum err expected);

@@ -240,7 +240,7 @@ static void drain(struct cli *cli)
     carry_mind_signals(cli);
     throttle_release(cli, SLICE_NULL);            /* of an interrupted run */
     while (moves.count > 0 && !cli->has_failed) { /* new topics may come to it meanwhile */
-        carry_out(cli, &moves, REASSIGNMENTS_KEEP_SIZE_IF_ABLE);
+        carry_out(cli, &moves, carry_options_of(cli, REASSIGNMENTS_KEEP_SIZE_IF_ABLE));
         kept = survey_broker(cli, id, &survey);
         moves = survey_moves(cli, &survey);
     }

@@ -289,8 +289,7 @@ static int32_t count_in_rack(const struct move_plan *plan, const struct move_par
     return count;
 }
 
-/* Does a new replica share its rack, although another rack has none? */
-static bool misses_a_rack(const struct move_plan *plan, const struct move_partition *part)
+bool space_misses_a_rack(const struct move_plan *plan, const struct move_partition *part)
 {
     int32_t open = plan->broker_count - plan->closed_count;
     bool shares = false;
@@ -316,7 +315,7 @@ void space_explain(struct cli *cli, const struct survey *survey)
     }
     int32_t count = 0;
     for (int32_t i = 0; i < plan->partition_count; i++) {
-        count += misses_a_rack(plan, &plan->partitions[i]);
+        count += space_misses_a_rack(plan, &plan->partitions[i]);
     }
     if (count > 0) {
         cli_say(cli,

@@ -13,6 +13,9 @@ bool space_overfills(struct cli *cli, const struct survey *survey);
 /* Ends the command if it does. */
 void space_refuse_overfill(struct cli *cli, const struct survey *survey);
 
+/* Does a new replica share its rack, although another rack has none? */
+bool space_misses_a_rack(const struct move_plan *plan, const struct move_partition *part);
+
 /* Says where the disks have limited the plan that was made, or where it exceeds their limits. */
 void space_explain(struct cli *cli, const struct survey *survey);
 

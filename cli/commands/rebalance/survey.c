@@ -71,8 +71,8 @@ static bool takes_none(struct cli *cli, const struct survey_choice *choice,
 {
     return broker != NULL &&
            (broker->is_cordoned ||
-            (broker->is_drained &&
-             (choice->drained != SURVEY_NOBODY || drained_has_replicas(cli, broker->broker_id))));
+            (broker->is_drained && (choice->drained != SURVEY_NOBODY || choice->only_adds ||
+                                    drained_has_replicas(cli, broker->broker_id))));
 }
 
 /* Else a cluster in which a drain was interrupted would be called even, without a reason. */

@@ -12,6 +12,7 @@ struct survey_choice {
     const char **topics; /* these may move, the others stay; NULL at the end; NULL or none: all */
     const char *brokers; /* "1,2": only these give and get; NULL: all that serve */
     int32_t drained;     /* this one shall hold nothing, and no more than that is moved */
+    bool only_adds;      /* the plan is no rebalance, so it undoes no drain */
 };
 
 struct survey_disks {

@@ -1,6 +1,7 @@
 /* craft topic list, delete: all topics, and their end. */
 #include <stdio.h>
 
+#include "cli/client/admin/exposure.h"
 #include "cli/client/admin/topics.h"
 
 /* ---- list ---- */
@@ -8,11 +9,12 @@
 static void list(struct cli *cli)
 {
     cluster_ask(cli, NULL, 0);
+    const struct slice *exposures = exposure_of_topics(cli);
     for (int32_t i = 0; i < cli->metadata->topics_count; i++) {
         const struct wire_metadata_response_topics *t = &cli->metadata->topics[i];
         int32_t replicas = t->partitions_count > 0 ? t->partitions[0].replica_nodes_count : -1;
         TABLE_ROW(&cli->out, t->name, t->partitions_count, table_cell_known(replicas),
-                  t->is_internal, t->topic_id);
+                  t->is_internal, t->topic_id, exposures[i]);
     }
     table_sort(&cli->out);
 }
@@ -23,11 +25,17 @@ static const struct table_column list_columns[] = {
     {"REPLICATION", "replicationFactor", TABLE_NUMBER},
     {"INTERNAL", "internal", TABLE_BOOL},
     {"ID", "topicId", TABLE_TEXT},
+    {"CAN LOSE RECORDS WITH", "exposure", TABLE_TEXT},
     {0}};
 
 const struct cli_verb cli_topic_list = {
     .name = "topic list",
     .about = "Lists all topics",
+    .more =
+        "The last column says what can lose a topic's acknowledged records, and why: one disk, a\n"
+        "power cut, a late replica, or nothing. It is unknown without DESCRIBE_CONFIGS on the "
+        "topic\n"
+        "and the cluster, and DESCRIBE on the cluster. See craft topic harden.",
     .examples = "craft topic list {B}\n"
                 "craft topic list {B} --format tsv | cut -f 1",
     .columns = list_columns,

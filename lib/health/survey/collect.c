@@ -3,7 +3,7 @@
 
 #include "base/grow.h"
 #include "base/text.h"
-#include "health/outlook.h"
+#include "health/exposure.h"
 #include "health/survey/private.h"
 #include "metadata/defaults.h"
 #include "metadata/settings/rows.h"
@@ -113,8 +113,8 @@ static void add_partitions(struct survey_run *run)
         const struct wire_metadata_response_topics *topic = &run->metadata->topics[i];
         struct slice name = slice_is_null(topic->name) ? slice_str("") : topic->name;
         struct health_setting min_isr = health_setting_of(map_get(&settings, name), HEALTH_MIN_ISR);
-        struct slice unclean =
-            health_setting_of(map_get(&settings, name), "unclean.leader.election.enable").value;
+        struct health_value values[HEALTH_CAUSES];
+        health_read_values(map_get(&settings, name), values);
         for (int32_t k = 0; k < topic->partitions_count; k++) {
             const struct wire_metadata_response_topics_partitions *p = &topic->partitions[k];
             struct health_partition partition = {
@@ -123,9 +123,8 @@ static void add_partitions(struct survey_run *run)
                 .leader = p->leader_id,
                 .replicas = {p->replica_nodes, (size_t)p->replica_nodes_count},
                 .isr = {p->isr_nodes, (size_t)p->isr_nodes_count},
-                .min_isr = (int32_t)max_i64(text_digits(min_isr.value, INT32_MAX), 0),
-                .min_isr_source = min_isr.source,
-                .allows_unclean = text_eq_any_case(unclean, slice_str("true"))};
+                .min_isr = (int32_t)max_i64(text_digits(min_isr.value, INT32_MAX), 0)};
+            memcpy(partition.values, values, sizeof values);
             if (partition.isr.count < partition.replicas.count && map_get(&moves, name) != NULL) {
                 omit_adding(&partition, map_get(&moves, name), &run->arena);
             }

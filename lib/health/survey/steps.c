@@ -1,5 +1,6 @@
 /* The requests of a survey, and the facts that each response gives. */
 #include "base/version.h"
+#include "health/exposure.h"
 #include "health/survey/private.h"
 #include "net/client/rotation.h"
 
@@ -72,14 +73,13 @@ static enum survey_next take_versions(struct visit *visit, enum err e, const voi
     return e == ERR_NONE ? SURVEY_NEXT : fail(visit, e);
 }
 
-/* Static voters are no fault that a node should raise an alert for. */
 static bool fill_features(struct visit *visit, void *body)
 {
     struct wire_api_versions_request *request = body;
     request->client_software_name = slice_str("craft");
     request->client_software_version = slice_str(CRAFT_VERSION);
-    return !visit->survey->options.by_node && visit->seen.vendor == WIRE_VENDOR_CRAFT &&
-           visit->quorum.error == ERR_NONE;
+    (void)visit;
+    return true;
 }
 
 static bool is_off(const struct wire_api_versions_response *response, const char *feature)
@@ -92,10 +92,15 @@ static bool is_off(const struct wire_api_versions_response *response, const char
     return off;
 }
 
+/* Static voters are no fault that a node should raise an alert for. */
 static enum survey_next take_features(struct visit *visit, enum err e, const void *body)
 {
-    visit->quorum.has_static_voters = e == ERR_NONE && is_off(body, METADATA_KRAFT_FEATURE);
-    visit->survey->run.facts.lacks_elr = e == ERR_NONE && is_off(body, METADATA_ELR_FEATURE);
+    if (e == ERR_NONE) {
+        visit->quorum.has_static_voters =
+            !visit->survey->options.by_node && visit->seen.vendor == WIRE_VENDOR_CRAFT &&
+            visit->quorum.error == ERR_NONE && is_off(body, METADATA_KRAFT_FEATURE);
+        health_read_features(body, &visit->survey->run.facts);
+    }
     return SURVEY_NEXT;
 }
 
@@ -423,23 +428,8 @@ static enum survey_next take_topics(struct visit *visit, enum err e, const void 
 
 static bool fill_min_isr(struct visit *visit, void *body)
 {
-    const struct wire_metadata_response *metadata = visit->survey->run.metadata;
     struct wire_describe_configs_request *request = body;
-    struct slice *keys = ARENA_ARRAY(arena_of(visit), 2, struct slice);
-    keys[0] = slice_str("min.insync.replicas");
-    keys[1] = slice_str("unclean.leader.election.enable");
-    request->resources = wire_new_array(&wire_msg_describe_configs_request_resources,
-                                        arena_of(visit), metadata->topics_count);
-    for (int32_t i = 0; i < metadata->topics_count; i++) {
-        if (!slice_is_null(metadata->topics[i].name)) {
-            request->resources[request->resources_count++] =
-                (struct wire_describe_configs_request_resources){
-                    .resource_type = METADATA_CONFIG_TOPIC,
-                    .resource_name = metadata->topics[i].name,
-                    .configuration_keys = keys,
-                    .configuration_keys_count = 2};
-        }
-    }
+    health_request_values(visit->survey->run.metadata, arena_of(visit), request);
     return request->resources_count > 0;
 }
 

@@ -26,7 +26,7 @@ def replicas_in(directory: Path) -> dict[int, int]:
 
 @procedure("install#Name the machines", "install#Write keys and settings",
            "install#Format and start", "install#Add users", "install#Rolling restart",
-           "checklist", "upgrades")
+           "checklist", "upgrades", "hardening")
 def a_new_cluster_is_checked_and_restarted(site: Site) -> None:
     [checklist], [plan, raise_levels] = blocks_in("checklist"), blocks_in("upgrades")
     [restart] = blocks_in("install#Rolling restart")
@@ -38,6 +38,9 @@ def a_new_cluster_is_checked_and_restarted(site: Site) -> None:
     assert re.search(r"min.insync.replicas +2", site.paste(checklist))
     site.paste(plan)
     site.paste(raise_levels)
+    site.run("craft topic create single --assignment 2")
+    site.paste(blocks_in("hardening")[0])
+    assert {row["exposure"] for row in site.json("craft topic list")} == {"nothing"}
 
     site.units[3003].stop()
     site.refuses(restart, "has stopped at controller@", BRIEFLY)
@@ -123,7 +126,7 @@ def a_machine_is_replaced_under_another_name(site: Site) -> None:
 
 
 @procedure("nodes#Disks", "nodes#Add or replace a disk", "nodes#Remove a disk",
-           "nodes#Move single replicas")
+           "nodes#Fill an added disk", "nodes#Move single replicas")
 def a_disk_is_added_replaced_and_removed(site: Site) -> None:
     create, restart = blocks_in("nodes#Add or replace a disk")
     drain, uncordon = blocks_in("nodes#Remove a disk")
@@ -151,6 +154,8 @@ def a_disk_is_added_replaced_and_removed(site: Site) -> None:
     site.refuses(restart, "orders", BRIEFLY)
     site.units[1].start()
     site.paste(restart, unreachable="node-4")
+    site.paste(blocks_in("nodes#Fill an added disk")[0])
+    assert list(disk.glob("*/*.log")) and list(broker.data.glob("*/*.log"))
     for lost in disk, broker.data:  # the second has the metadata log
         move_all()
         broker.stop()

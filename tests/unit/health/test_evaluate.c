@@ -276,7 +276,7 @@ START_TEST(a_sole_replica_is_a_warning_where_there_could_be_more)
     site_init(&s, SEPARATE);
     expect("", NULL);
     s.partition.replicas.count = s.partition.isr.count = 1;
-    expect("", "only one replica: 1, for example in orders");
+    expect("", "of 1 topic: orders. Reason: one replica");
     s.facts.broker_count = 1;
     expect("", NULL);
 }

@@ -36,12 +36,12 @@ static bool says(bool removes_leftover, const char *words)
 START_TEST(only_a_minimum_that_no_file_has_is_a_leftover)
 {
     begin(HEALTH_MIN_ISR, "2", SETTINGS_SOURCE_CLUSTER);
-    s.partition.min_isr_source = SETTINGS_SOURCE_CLUSTER;
+    s.partition.values[HEALTH_ONE_DISK].source = SETTINGS_SOURCE_CLUSTER;
     ck_assert(!says(true, "cluster-wide") && !says(true, "orders"));
     entry.value = slice_str("1");
     ck_assert(says(true, "is removed") && says(true, "orders"));
     ck_assert(says(false, "config unset defaults") && !says(false, "orders"));
-    s.partition.min_isr_source = SETTINGS_SOURCE_TOPIC;
+    s.partition.values[HEALTH_ONE_DISK].source = SETTINGS_SOURCE_TOPIC;
     ck_assert(!says(true, "orders"));
     struct wire_describe_configs_response_results_configs_synonyms file = {
         .name = entry.name, .value = entry.value, .source = SETTINGS_SOURCE_STATIC};

@@ -1,0 +1,116 @@
+/* See exposure.h. */
+#include "cli/client/admin/exposure.h"
+
+#include <stdlib.h>
+
+#include "base/search.h"
+#include "cli/client/admin/features.h"
+#include "health/exposure.h"
+#include "metadata/settings/settings.h"
+
+enum { CONFIGS_VERSION = 4 };
+
+#define RESULT struct wire_describe_configs_response_results
+
+static struct client_call call_for_settings(struct cli *cli, int32_t id)
+{
+    struct wire_describe_configs_request *request =
+        wire_new(&wire_msg_describe_configs_request, &cli->arena);
+    WIRE_ALLOC(request->resources, describe_configs_request_resources, &cli->arena, 1);
+    request->resources->resource_type = METADATA_CONFIG_BROKER;
+    request->resources->resource_name = slice_str(arena_printf(&cli->arena, "%" PRId32, id));
+    request->resources->configuration_keys_count = -1;
+    return *CLIENT_CALL(id, DESCRIBE_CONFIGS, CONFIGS_VERSION, request);
+}
+
+/* Each broker describes its own file, and one of them probes the controllers for theirs. Returns
+ * false if that is refused. */
+static bool read_nodes(struct cli *cli, struct health_facts *facts)
+{
+    size_t count = facts->broker_count = (size_t)cli->metadata->brokers_count;
+    struct client_query *queries = ARENA_ARRAY(&cli->arena, count + 1, struct client_query);
+    facts->brokers = ARENA_ARRAY(&cli->arena, count + 1, struct health_broker);
+    for (size_t i = 0; i < count; i++) {
+        facts->brokers[i].id = cli->metadata->brokers[i].node_id;
+    }
+    qsort(facts->brokers, count, sizeof *facts->brokers, order_i32); /* the id comes first */
+    struct wire_describe_broker_stats_request probe = {.probe = true};
+    const void *stats = NULL;
+    enum err e =
+        client_call_once(cli, CLIENT_CALL(CLIENT_ANY, DESCRIBE_BROKER_STATS, 0, &probe), &stats);
+    facts->brokers->stats = e == ERR_NONE ? stats : NULL;
+    if (e == ERR_NONE && facts->brokers->stats->error_code != ERR_NONE) {
+        return false;
+    }
+    bool is_allowed = true;
+    for (size_t i = 0; i < count; i++) {
+        queries[i].call = call_for_settings(cli, facts->brokers[i].id);
+    }
+    client_begin_optional(cli);
+    client_call_together(cli, queries, (int32_t)count);
+    for (size_t i = 0; i < count; i++) {
+        const struct wire_describe_configs_response *response = queries[i].response;
+        if (queries[i].error == ERR_NONE && response->results_count == 1) {
+            facts->brokers[i].settings = response->results;
+            is_allowed &= response->results->error_code != ERR_CLUSTER_AUTHORIZATION_FAILED;
+        }
+    }
+    return is_allowed;
+}
+
+static struct health_topic topic_of(const struct wire_metadata_response_topics *t,
+                                    const RESULT *described, bool has_defaults)
+{
+    struct health_topic topic = {.name = t->name, .replicas = SIZE_MAX};
+    health_read_values(described, topic.values);
+    struct health_value minimum = topic.values[HEALTH_ONE_DISK];
+    topic.is_known = minimum.source != SETTINGS_SOURCE_UNKNOWN;
+    if (has_defaults && minimum.is_weak && minimum.source == SETTINGS_SOURCE_DEFAULT) {
+        topic.replicas = HEALTH_SAFE_REPLICAS - 1; /* Metadata also lists those being added */
+    }
+    for (int32_t i = 0; i < t->partitions_count; i++) {
+        topic.replicas = min_size(topic.replicas, (size_t)t->partitions[i].replica_nodes_count);
+    }
+    return topic;
+}
+
+const struct slice *exposure_of_topics(struct cli *cli)
+{
+    const struct wire_metadata_response *metadata = cli->metadata;
+    struct slice *texts =
+        ARENA_ARRAY(&cli->arena, (size_t)metadata->topics_count + 1, struct slice);
+    if (metadata->topics_count == 0) {
+        return texts;
+    }
+    struct health_facts facts = {0};
+    health_read_features(features_ask(cli, CLIENT_ANY), &facts);
+    struct wire_describe_configs_request request = {0};
+    health_request_values(metadata, &cli->arena, &request);
+    const void *body = NULL;
+    enum err e = client_call_once(
+        cli, CLIENT_CALL(CLIENT_ANY, DESCRIBE_CONFIGS, CONFIGS_VERSION, &request), &body);
+    const struct wire_describe_configs_response *response = body;
+    struct map described = {0};
+    bool sees_any = false; /* else no further request is made only to be denied and audited */
+    for (int32_t i = 0; e == ERR_NONE && i < response->results_count; i++) {
+        map_put(&described, response->results[i].resource_name, &response->results[i]);
+        sees_any |= response->results[i].error_code == ERR_NONE;
+    }
+    bool sees_nodes = sees_any && read_nodes(cli, &facts);
+    struct health_basis basis =
+        health_basis_of(&(struct health_site){.facts = &facts}, &cli->arena);
+    for (int32_t i = 0; i < metadata->topics_count; i++) {
+        const struct wire_metadata_response_topics *t = &metadata->topics[i];
+        const RESULT *settings = slice_is_null(t->name) ? NULL : map_get(&described, t->name);
+        struct health_topic topic = topic_of(t, settings, basis.has_defaults);
+        struct health_exposure exposure = health_exposure_of(&basis, &topic);
+        texts[i] = slice_str(topic.is_known && sees_nodes ? "nothing" : "unknown");
+        if (topic.is_known && exposure.is_exposed) {
+            struct buf text = {0};
+            health_put_exposure(&exposure, &text);
+            texts[i] = arena_take(&cli->arena, &text);
+        }
+    }
+    map_fini(&described);
+    return texts;
+}

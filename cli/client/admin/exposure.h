@@ -1,0 +1,11 @@
+/* What can lose the acknowledged records of topics (health/exposure.h), without a whole survey. */
+#ifndef CLI_CLIENT_ADMIN_EXPOSURE_H
+#define CLI_CLIENT_ADMIN_EXPOSURE_H
+
+#include "cli/client/cluster.h"
+
+/* Returns a text for each topic of cli->metadata: the causes, "nothing", or "unknown" where a
+ * setting may not be read. It never fails, and leaves out the files of silent nodes. */
+const struct slice *exposure_of_topics(struct cli *cli);
+
+#endif
