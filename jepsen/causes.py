@@ -14,6 +14,7 @@ from refusals import AFTERMATH_S
 ELR = "eligible.leader.replicas.version"
 FACTOR, MIN_ISR = "default.replication.factor", "min.insync.replicas"
 FLUSH, UNCLEAN = "log.flush.interval.messages", "unclean.leader.election.enable"
+OFFSETS_FACTOR = "offsets.topic.replication.factor"
 OF_TOPIC = {MIN_ISR: MIN_ISR, FLUSH: "flush.messages", UNCLEAN: UNCLEAN}  # by the node's name
 CUT_POWER = {"power", "power-roll", "blackout"}
 DESTROY = {"wipe", "damage", "restore", "rot"}
@@ -32,6 +33,7 @@ class Setup:
     has_elr: bool = True
     waits_for_all: bool = True  # acks=all
     is_idempotent: bool = True
+    offsets_replicas: int = 3
     overridden: tuple[str, ...] = ()  # the settings that the topics have of their own
 
     def with_topic(self, values: dict[str, str]) -> "Setup":
@@ -91,6 +93,9 @@ NO_ELR = Cause("Without eligible leader replicas, the last member of the ISR lea
                "it has lost (X-ALL-LOSSY).", (("--feature", f"{ELR}=1"),))
 UNCLEAN_ELECTION = Cause(f"With {UNCLEAN}=true, a replica without those records may lead "
                          "(X-UNCLEAN).", (("--set", f"{UNCLEAN}=false"),))
+LOST_OFFSETS = Cause("With fewer than three replicas of the offsets topic, one disk can lose "
+                     "committed offsets, and groups then resume elsewhere (X-ALL-LOSSY).",
+                     (("--set", f"{OFFSETS_FACTOR}=3"),))
 ALL_DISKS = Cause("No setting protects records from the loss of all their disks (X-ALL-LOSSY).")
 
 
@@ -139,6 +144,11 @@ def of_loss(loss: Loss, faults: list[Fault], setup: Setup) -> dict[Cause, list[F
         (UNCLEAN_ELECTION, is_unclean, deposing),
         (ALL_DISKS, len(brokers_of(wipes)) >= setup.replicas > 1, wipes))
     return {cause: through for cause, applies, through in rules if applies}
+
+
+def of_wrong_resume(faults: list[Fault], setup: Setup) -> dict[Cause, list[Fault]]:
+    wipes = [one for one in faults if one.family in DESTROY and brokers_of([one])]
+    return {LOST_OFFSETS: wipes} if wipes and setup.offsets_replicas < 3 else {}
 
 
 def advice_of(found: Iterable[Cause], setup: Setup) -> list[Advice]:

@@ -321,6 +321,8 @@ def summarize(directory: str, run: Run, verdict: Verdict, marked: list[Incident]
     explanation = incidents.explain(marked, faults, run.setup, run.alone)
     if headline.unsynced(verdict):
         explanation.add({causes.UNSYNCED: [one for one in faults if one.family == "blackout"]})
+    if headline.most(verdict.findings, ("wrong-resume",)):
+        explanation.add(causes.of_wrong_resume(faults, run.setup))
     summary = Summary(
         os.path.basename(directory), run.cluster, str(run.setup),
         headline.records(verdict, run.tally), headline.written(verdict), headline.lost(verdict),

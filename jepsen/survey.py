@@ -114,6 +114,9 @@ def rows_of(shape: Shape) -> list[Row]:
         Row("last-disk", f"{len(others)} brokers are cut off; the last loses its disk",
             [fault("partition", "all but one broker", hold_s + 1, nodes=others),
              fault("wipe", "the last broker", 3, after_s=hold_s, nodes=["broker-1"])]),
+        Row("late", "a stale replica starts while the others are down",
+            [fault("term", "the late broker", shape.session_s + 6, nodes=["broker-1"]),
+             fault("kill", "all others", 2 * shape.session_s, shape.session_s + 3, others)]),
         Row("power", "all nodes lose power", [fault("power", "all", 3, after_s=shape.session_s)]),
         Row("quorum", f"the quorum is lost for {hold_s} s", [fault("kill", "controllers", hold_s)])]
 
@@ -287,5 +290,7 @@ def run(arguments: argparse.Namespace, site: Site, base: str, test: Test) -> int
     print(f"\n{setup_text(rows)}\n{text_table(rows)}\n")
     for row in rows:
         print("".join(f"{row.name}: {text}\n" for text in row.problems), end="")
+    if arguments.like is not None and any(row.advice for row in rows):
+        print(like.remedy(arguments.like, arguments.like_topic))
     print(f"{headline(rows)}\n{os.path.join(base, 'index.html')}")
     return status_of(rows)

@@ -258,9 +258,11 @@ class Trial:
         options = self.options
         of_nodes = {name: options.settings[of_node] for of_node, name in causes.OF_TOPIC.items()
                     if of_node in options.settings}
+        offsets = int(options.settings.get(causes.OFFSETS_FACTOR, "-1"))
         return causes.Setup(
             self.replicas(), is_synced=options.durable, waits_for_all=options.waits_for_all,
             is_idempotent="--no-idempotent" not in options.load.flags,
+            offsets_replicas=offsets if offsets > 0 else len(self.driver.brokers),
             overridden=tuple(options.topic)).with_topic(of_nodes | options.topic)
 
     def warm_up(self) -> None:

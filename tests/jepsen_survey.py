@@ -20,7 +20,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path += [os.path.join(ROOT, "jepsen"), os.path.join(ROOT, "tests/e2e")]
 import isolate
 import main as command_line
-from causes import ELR
+from causes import ELR, OFFSETS_FACTOR, UNCLEAN
 from drivers.driver import CRAFT
 from lib import DIR, Skip, case, main
 from size import IS_SMALL
@@ -79,6 +79,19 @@ def craft_with_weak_acks() -> None:
 def craft_with_a_minimum_of_one() -> None:
     expect("--set min.insync.replicas=1", {"last-disk": {TWO_IN_SYNC}},
            "kill isolate disk power quorum")
+
+
+@case
+def craft_with_unclean_elections() -> None:
+    expect(f"--set {UNCLEAN}=true", {"late": {f"{UNCLEAN}=false"}})
+
+
+@case
+def craft_with_one_replica_of_the_offsets() -> None:
+    """Each broker has some of its partitions, so a group's may be spared."""
+    _, rows = survey(["--set", f"{OFFSETS_FACTOR}=1"], ["last-disk"])
+    summary, = rows["last-disk"]["summaries"]
+    assert ("wrong-resume" in str(rows)) == (["--set", f"{OFFSETS_FACTOR}=3"] in summary["advice"])
 
 
 @case

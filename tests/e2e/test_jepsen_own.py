@@ -164,6 +164,9 @@ def a_loss_is_blamed_only_on_a_setting_that_allows_it() -> None:
             (blamed("kill", 3, unclean=True, allows_unclean=True), [causes.UNCLEAN_ELECTION]),
             (blamed("wipe", 2), []), (blamed("wipe", 3), [causes.ALL_DISKS])):
         assert found == expected, (found, expected)
+    for family, replicas, is_blamed in ("wipe", 1, True), ("wipe", 3, False), ("kill", 1, False):
+        assert is_blamed == bool(causes.of_wrong_resume(
+            [Fault(family, "", {"nodes": BROKERS[:1]}, 10, 12)], Setup(offsets_replicas=replicas)))
     cut = [Fault("partition", "", {}, 10, 30)]
     wiped = [*cut, Fault("wipe", "", {"nodes": BROKERS[:1]}, 29, 32)]
     for seen_s, is_allowed in (20, True), (5, False):  # the ISR was sampled before the records came
@@ -224,14 +227,17 @@ def a_survey_without_root_says_what_it_leaves_out() -> None:
 
 @case
 def like_copies_a_cluster_and_changes_nothing() -> None:
-    cluster = Cluster(controllers=1, brokers=2, overrides=["broker.session.timeout.ms=7000"])
+    cluster = Cluster(controllers=1, brokers=2, overrides=["broker.session.timeout.ms=7000"],
+                      controller=[f"{causes.UNCLEAN}=true"])
     cluster.start()
     home = fresh_dir("home")
     with patch.dict(os.environ, HOME=home, XDG_CONFIG_HOME=home), \
             patch.object(like, "CRAFT", f"{BIN}/craft"):
         for words in (["profile", "add", "mine"],
                       "topic create orders --replication-factor 1 --config flush.messages=9 "
-                      "--config retention.ms=5".split()):
+                      "--config retention.ms=5".split(),
+                      "topic create pair --replication-factor 2".split(),
+                      "topic create __consumer_offsets --replication-factor 1".split()):
             subprocess.run([like.CRAFT, *words, "-b", cluster.bootstrap], check=True)
         cluster.settle()
         with patch.object(like, "ask", wraps=like.ask) as ask:
@@ -241,6 +247,14 @@ def like_copies_a_cluster_and_changes_nothing() -> None:
                 f"{causes.FLUSH}=1"} <= {*whole.set} and not whole.topic, whole
         assert f"{causes.ELR}=1" in whole.feature and "craft." not in " ".join(whole.lines())
         assert f"{causes.FACTOR}=1" in one.set and one.topic == ["flush.messages=9"], one
+        assert {f"{causes.UNCLEAN}=true", f"{causes.OFFSETS_FACTOR}=1"} <= {*whole.set}, whole
+        assert "1 of your topics can lose more than the tested one: orders." in str(whole.notes)
+        assert "Not tested" not in str(one.notes), one
+        subprocess.run([like.CRAFT, "config", "set", "topic", "pair", f"{causes.MIN_ISR}=2", "-b",
+                        cluster.bootstrap], check=True)
+        cluster.settle()
+        assert f"{causes.MIN_ISR}=2" in like.read("mine", "pair", True).set
+        assert like.remedy("mine", "-a b").endswith("craft topic harden --profile mine -- '-a b'")
         arguments: Any = SimpleNamespace(driver="craft", like="mine", like_topic=None, durable=None,
                                          feature=[], topic=[], set=[f"{causes.FACTOR}=3"],
                                          producer=[], consumer=[])
