@@ -74,8 +74,9 @@ static void end_bulk(void *arg)
     if (b->result == ERR_WOULD_BLOCK || b->result == ERR_UNSUPPORTED) {
         log_info(dir->broker->log, "replicas", "syncing each log", "dir=%s reason=\"%s\"",
                  dir->path,
-                 b->result == ERR_UNSUPPORTED ? "syncfs needs Linux 5.17, and ext4 or XFS"
-                                              : "syncfs could take too long");
+                 b->result == ERR_UNSUPPORTED
+                     ? "syncfs needs Linux 5.17, and ext4 or XFS on a block device"
+                     : "syncfs could take too long");
     } else if (b->result != ERR_NONE) {
         log_error(dir->broker->log, "replicas", "file system not synced",
                   "dir=%s error=%s reason=\"%s\"", dir->path, err_name(b->result),

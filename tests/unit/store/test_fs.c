@@ -360,6 +360,27 @@ START_TEST(other_threads_flush_and_read)
 }
 END_TEST
 
+/* A file system may know no holes, but must not skip data. */
+START_TEST(holes_are_found)
+{
+    enum { MIB = 1 << 20, DATA_AT = 8 * MIB, SIZE = 32 * MIB };
+    struct bench b = setup();
+    int fd = -1;
+    ck_assert_int_eq(store_fs_open(b.fs, in(&b, "f"), STORE_OPEN_WRITE | STORE_OPEN_CREATE, &fd),
+                     ERR_NONE);
+    ck_assert_int_eq(store_fs_truncate(b.fs, fd, SIZE), ERR_NONE);
+    ck_assert_int_eq(store_fs_pwrite(b.fs, fd, slice_str("x"), DATA_AT), ERR_NONE);
+    struct store_range range = b.fs->ops->find_data(b.fs->state, fd, MIB);
+    ck_assert(range.from >= MIB && range.from <= DATA_AT && range.to > DATA_AT);
+    ck_assert_uint_eq(b.fs->ops->find_data(b.fs->state, fd, range.to).from, SIZE);
+    ck_assert_uint_eq(b.fs->ops->find_data(b.fs->state, fd, SIZE + MIB).from, SIZE + MIB);
+    store_fs_close(b.fs, fd);
+    range = b.fs->ops->find_data(b.fs->state, -1, MIB);
+    ck_assert(range.from == MIB && range.to == UINT64_MAX);
+    teardown(&b);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("fs");
@@ -370,6 +391,7 @@ int main(void)
     tcase_add_test(tc, many_parts_become_one_file);
     tcase_add_test(tc, a_lock_keeps_others_out);
     tcase_add_test(tc, space_is_told);
+    tcase_add_test(tc, holes_are_found);
     tcase_add_test(tc, room_is_set_aside_and_given_back);
     tcase_add_test(tc, pinned_files_stay_open_and_others_make_room);
     tcase_add_test(tc, files_that_nobody_uses_are_closed_in_time);

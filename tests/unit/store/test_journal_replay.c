@@ -1,7 +1,11 @@
 /* The start after a crash: what makes the segments durable, and how many syncs it takes. */
+#include <errno.h>
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 
 #include "store/journal/journal.h"
+#include "store/journal/journal_file.h"
 #include "store/store.h"
 #include "tests/lib/batches.h"
 #include "tests/sim/fs/sim_fs.h"
@@ -266,6 +270,152 @@ START_TEST(without_a_sync_of_the_file_system_each_segment_is_synced)
 }
 END_TEST
 
+/* ---- syncs on threads ---- */
+
+static pthread_barrier_t all_syncing;
+static atomic_int syncs_begun;
+
+static enum err sync_together(void *state, int fd)
+{
+    if (syncs_begun++ < MANY) {
+        pthread_barrier_wait(&all_syncing);
+    }
+    return sim_disk_store(disk)->ops->sync(state, fd);
+}
+
+static void crash_where_only_threads_can_sync(void)
+{
+    start_journaled(MANY);
+    crash(SIM_DISK_KILL);
+    ops.sync_all = NULL;
+    ops.run_on_threads = store_fs_posix()->ops->run_on_threads;
+}
+
+START_TEST(the_syncs_of_the_segments_overlap)
+{
+    crash_where_only_threads_can_sync();
+    pthread_barrier_init(&all_syncing, NULL, MANY);
+    ops.sync = sync_together;
+    OK(replay(NULL));
+    pthread_barrier_destroy(&all_syncing);
+    check_disk_has(RECORDS);
+}
+END_TEST
+
+START_TEST(a_failed_sync_on_any_thread_keeps_the_journal)
+{
+    for (uint32_t passed = 0; passed < MANY; passed++) {
+        struct store_error why;
+        crash_where_only_threads_can_sync();
+        ck_assert(sim_disk_fail(disk, &(struct sim_rule){SIM_OP_SYNC, passed, 1, ERR_IO, ".log"}));
+        ck_assert_int_eq(replay(&why), ERR_IO);
+        ck_assert_msg(strstr(why.text, strerror(EIO)) != NULL, "%s", why.text);
+        ck_assert(store_journal_is_left(&fs, ROOT));
+        check_disk_has(RECORDS);
+    }
+}
+END_TEST
+
+static void run_without_descriptors(void *state, size_t threads, void (*work)(void *), void *arg)
+{
+    (void)state;
+    (void)threads;
+    sim_disk_set_rule(disk, SIM_OP_SYNC_DIR, 0, ERR_BUSY, SIM_FOR_EVER);
+    work(arg);
+    sim_disk_heal(disk);
+}
+
+/* A segment that retention has removed needs a sync of its directory. */
+START_TEST(what_lacks_a_descriptor_beside_the_others_is_synced_alone)
+{
+    start_journaled(FEW);
+    OK(store_log_roll(logs[0], 1000));
+    OK(store_log_flush(logs[0]));
+    crash(SIM_DISK_KILL);
+    OK(store_fs_unlink(&fs, ROOT "/t-0/00000000000000000000.log"));
+    ops.run_on_threads = run_without_descriptors;
+    OK(replay(NULL));
+    sim_disk_crash(disk, SIM_DISK_LOSE);
+    ck_assert(!store_fs_exists(&fs, ROOT "/t-0/00000000000000000000.log"));
+    stop();
+}
+END_TEST
+
+/* ---- holes ---- */
+
+#define JOURNAL_PATH ROOT "/" STORE_JOURNAL_FILE
+
+enum { JOURNAL_BLOCKS = (2 << 20) / JOURNAL_BLOCK };
+
+/* A block of zeroes is a hole. Its reads do not count as the replay's. */
+static uint64_t hole_reads;
+
+static struct store_range find_nonzero(void *state, int fd, uint64_t from)
+{
+    static const uint8_t zeroes[JOURNAL_BLOCK];
+    for (;; from += JOURNAL_BLOCK) {
+        uint8_t block[JOURNAL_BLOCK];
+        size_t got = 0;
+        hole_reads++;
+        OK(ops.pread(state, fd, store_room(block, sizeof block), from, &got));
+        if (got < sizeof block || memcmp(block, zeroes, sizeof block) != 0) {
+            return (struct store_range){from, from + JOURNAL_BLOCK};
+        }
+    }
+}
+
+static struct store_range find_nothing(void *state, int fd, uint64_t from)
+{
+    uint64_t size = 0;
+    OK(ops.size(state, fd, &size));
+    return (struct store_range){max_size(from, size), UINT64_MAX};
+}
+
+/* Also if the file system takes data for holes. */
+START_TEST(a_replay_reads_no_holes_and_finds_all_commits)
+{
+    for (int i = 0; i < 2; i++) {
+        start_journaled(FEW);
+        store_journal_request_checkpoint(journal); /* both halves are live */
+        append_to_journal();
+        crash(SIM_DISK_LOSE);
+        ops.find_data = i == 0 ? find_nonzero : find_nothing;
+        hole_reads = 0;
+        uint64_t before = sim_disk_calls(disk, SIM_OP_READ);
+        OK(replay(NULL));
+        ck_assert_uint_lt(sim_disk_calls(disk, SIM_OP_READ) - before - hole_reads,
+                          JOURNAL_BLOCKS / 4);
+        check_disk_has(RECORDS + 1);
+    }
+}
+END_TEST
+
+START_TEST(a_hole_hides_neither_a_gap_nor_a_missing_end)
+{
+    for (int is_short = 0; is_short < 2; is_short++) {
+        static const uint8_t zeroes[2 * JOURNAL_BLOCK];
+        struct store_error why;
+        uint64_t size = 0;
+        int fd = -1;
+        start_journaled(FEW);
+        crash(SIM_DISK_KILL);
+        ops.find_data = find_nonzero;
+        OK(store_fs_open(&fs, JOURNAL_PATH, STORE_OPEN_WRITE, &fd));
+        OK(store_fs_size(&fs, fd, &size));
+        uint64_t first_commit = find_nonzero(fs.state, fd, JOURNAL_BLOCK).from;
+        OK(is_short ? store_fs_truncate(&fs, fd, size - sizeof zeroes)
+                    : store_fs_pwrite(&fs, fd, slice_of(zeroes, sizeof zeroes), first_commit));
+        store_fs_close(&fs, fd);
+        ck_assert_int_eq(replay(&why), ERR_CORRUPT);
+        ck_assert_msg(strstr(why.text, is_short ? "is too short" : "is damaged") != NULL, "%s",
+                      why.text);
+        stop();
+    }
+}
+END_TEST
+
+/* ---- what the logs do afterwards ---- */
+
 START_TEST(records_behind_the_last_entry_are_written_again)
 {
     for (int rolls = 0; rolls < 2; rolls++) {
@@ -303,5 +453,9 @@ UNIT_MAIN("store/journal_replay", one_replay_repairs_a_failed_writeback,
           the_first_flush_notices_a_writeback_that_has_failed_since_recovery,
           a_start_syncs_no_single_log_and_keeps_the_cache,
           without_a_sync_of_the_file_system_each_segment_is_synced,
+          the_syncs_of_the_segments_overlap, a_failed_sync_on_any_thread_keeps_the_journal,
+          what_lacks_a_descriptor_beside_the_others_is_synced_alone,
+          a_replay_reads_no_holes_and_finds_all_commits,
+          a_hole_hides_neither_a_gap_nor_a_missing_end,
           records_behind_the_last_entry_are_written_again,
           a_log_that_ends_at_its_recovery_point_opens_without_a_sync)

@@ -1,6 +1,8 @@
 /* When the real file system uses syncfs(). The test defines the system's side. */
 #include <linux/magic.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/utsname.h>
 #include <sys/vfs.h>
 #include <time.h>
@@ -16,16 +18,18 @@ static const struct row {
     int fsync_result;
     bool hangs;
     enum err expected;
+    bool lacks_device; /* as 9p does */
 } rows[] = {
-    {"4.18.0-553.el8", XFS_SUPER_MAGIC, 0, 0, false, ERR_UNSUPPORTED},
-    {"5.4.0", EXT4_SUPER_MAGIC, 0, 0, false, ERR_UNSUPPORTED},
-    {"5.16.20", XFS_SUPER_MAGIC, 0, 0, false, ERR_UNSUPPORTED},
-    {"6.1.0", OVERLAYFS_SUPER_MAGIC, 0, 0, false, ERR_UNSUPPORTED},
-    {"6.1.0", EXT4_SUPER_MAGIC, -1, 0, false, ERR_IO},
-    {"6.1.0", EXT4_SUPER_MAGIC, 0, -1, false, ERR_IO},
-    {"6.1.0", EXT4_SUPER_MAGIC, 0, 0, true, ERR_WOULD_BLOCK},
-    {"5.17.0", XFS_SUPER_MAGIC, 0, 0, false, ERR_NONE},
-    {"10.0.0", EXT4_SUPER_MAGIC, 0, 0, false, ERR_NONE},
+    {"4.18.0-553.el8", XFS_SUPER_MAGIC, 0, 0, false, ERR_UNSUPPORTED, false},
+    {"5.4.0", EXT4_SUPER_MAGIC, 0, 0, false, ERR_UNSUPPORTED, false},
+    {"5.16.20", XFS_SUPER_MAGIC, 0, 0, false, ERR_UNSUPPORTED, false},
+    {"6.1.0", OVERLAYFS_SUPER_MAGIC, 0, 0, false, ERR_UNSUPPORTED, false},
+    {"6.1.0", EXT4_SUPER_MAGIC, 0, 0, false, ERR_UNSUPPORTED, true},
+    {"6.1.0", EXT4_SUPER_MAGIC, -1, 0, false, ERR_IO, false},
+    {"6.1.0", EXT4_SUPER_MAGIC, 0, -1, false, ERR_IO, false},
+    {"6.1.0", EXT4_SUPER_MAGIC, 0, 0, true, ERR_WOULD_BLOCK, false},
+    {"5.17.0", XFS_SUPER_MAGIC, 0, 0, false, ERR_NONE, false},
+    {"10.0.0", EXT4_SUPER_MAGIC, 0, 0, false, ERR_NONE, false},
 };
 static const struct row *row = rows;
 
@@ -39,6 +43,13 @@ int fstatfs(int fildes, struct statfs *buf)
 {
     (void)fildes;
     buf->f_type = row->type;
+    return 0;
+}
+
+int fstat(int fd, struct stat *buf)
+{
+    (void)fd;
+    *buf = (struct stat){.st_dev = makedev(row->lacks_device ? 0 : 8, 41)};
     return 0;
 }
 
