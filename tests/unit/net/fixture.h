@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "net/address.h"
 #include "net/net.h"
+#include "net/server/pipeline.h"
 #include "proto/kafka/one_way.h"
 #include "net/os/os.h"
 #include "tests/lib/wait.h"
@@ -162,6 +163,7 @@ static inline void fix_produce(void *arg, struct net_request *req)
     f->handled++;
     f->last_records = rq->topic_data[0].partition_data[0].records.len;
     if (f->park_produce) {
+        net_request_note_sync_time(req, INT32_MAX); /* however slowly the test runs */
         f->parked[f->parked_count++] = req;
     } else if (rq->acks == 0) {
         net_reply_none(req);

@@ -1,0 +1,56 @@
+/* See pipeline.h. */
+#include "net/server/pipeline.h"
+
+#include "net/server/conn_struct.h"
+#include "net/server/request.h"
+#include "net/server/server_struct.h"
+#include "net/stream/budget.h"
+
+enum { PRODUCES_MAX = 1024, PRODUCES_BYTES_MAX = 1 << 20, HELD_UP_MS = 250, HELD_UP_SYNCS = 4 };
+
+void net_request_note_sync_time(struct net_request *req, int64_t sync_ms)
+{
+    struct slot *slot = slot_of(req);
+    if (sync_ms > slot->sync_ms) {
+        slot->sync_ms = sync_ms;
+    }
+}
+
+/* A round trip ends with the first response to a request that has arrived within it. */
+void conn_note_response(struct net_conn *conn, const struct slot *slot)
+{
+    if (slot->req.header.api_key != WIRE_API_PRODUCE) {
+        return;
+    }
+    struct round_trips *trips = &conn->round_trips;
+    int64_t now_ms = net_now_ms(conn->stream.loop);
+    trips->slowest_ms[0] = max_i64(trips->slowest_ms[0], now_ms - slot->read_ms);
+    if (slot->read_ms >= trips->began_ms) {
+        const int64_t *ms = trips->slowest_ms;
+        *trips = (struct round_trips){.began_ms = now_ms,
+                                      .slowest_ms = {0, ms[0], ms[1]},
+                                      .usual_ms = min_i64(ms[0], min_i64(ms[1], ms[2]))};
+    }
+}
+
+static bool is_held_up(const struct net_conn *conn)
+{
+    if (list_empty(&conn->slots)) {
+        return false;
+    }
+    const struct slot *oldest = LIST_ENTRY(conn->slots.next, struct slot, link);
+    return net_now_ms(conn->stream.loop) - oldest->read_ms >
+           max_i64(max_i64(HELD_UP_MS, HELD_UP_SYNCS * oldest->sync_ms),
+                   conn->round_trips.usual_ms);
+}
+
+/* Requests pile up behind a stalled follower, so they leave half of the pool to other producers. */
+int conn_in_flight_max(const struct net_conn *conn)
+{
+    if (!conn->authenticated) {
+        return 1; /* a request may follow the last token of GSSAPI, which is not checked yet */
+    }
+    bool takes_many = conn->is_producing && conn->open_bytes < PRODUCES_BYTES_MAX &&
+                      budget_is_half_free(conn->stream.limits->budget) && !is_held_up(conn);
+    return takes_many ? PRODUCES_MAX : conn->server->options.in_flight_max;
+}

@@ -1,0 +1,23 @@
+/* How many requests of a connection are handled side by side.
+ *
+ * librdkafka sends a Produce request for each partition, and all of them should share a sync. So a
+ * producer may have many open. But after a failover, one without idempotence sends them all again,
+ * although their batches may be stored. So it gets no more than any other client while its oldest
+ * request is *held up*, which is when that has been open for longer than each of these:
+ *
+ * - a quarter of a second,
+ * - four syncs of its disk here,
+ * - the connection's slowest request in one of the last three round trips. So steady delays, as by
+ * a slow follower, throttle nobody, while a single stall does not raise the limit. */
+#ifndef NET_SERVER_PIPELINE_H
+#define NET_SERVER_PIPELINE_H
+
+#include "base/base.h"
+
+struct net_request;
+
+/* For a handler: the request waits for a disk whose syncs usually take so long. The longest counts.
+ */
+void net_request_note_sync_time(struct net_request *req, int64_t sync_ms);
+
+#endif

@@ -1,0 +1,168 @@
+/* A producer like librdkafka's default one: no idempotence, a request for each batch, and no limit
+ * on those in flight. What a leader has appended but not acknowledged, a failover stores twice. */
+#include "store/store.h"
+#include "tests/lib/batches.h"
+#include "tests/lib/house.h"
+
+enum {
+    BROKERS = 3,
+    PARTITIONS = 12,
+    EVERY_MS = 5,
+    IN_FLIGHT_MAX = 8, /* of any client */
+    CALL_MS = 60000,
+};
+
+static struct house w;
+static struct {
+    int64_t sent;
+    int64_t acknowledged;
+    /* Of the last produce_for(), in requests: */
+    int64_t open_max;
+    int64_t open_sum;
+    int64_t unread_sum; /* they wait in the socket */
+} t;
+
+static struct house_node *broker(int32_t id)
+{
+    return &w.nodes[w.controllers + id - 1];
+}
+
+static int64_t appended(void)
+{
+    int64_t records = 0;
+    struct broker_server_partition p;
+    for (size_t at = 0; broker_server_partition_next(broker(1)->broker, &at, &p);) {
+        records += p.log == NULL ? 0 : store_log_end_offset(p.log);
+    }
+    return records;
+}
+
+static void on_produced(void *arg, enum err e, const void *body, struct net_response *raw)
+{
+    (void)arg;
+    (void)raw;
+    const struct wire_produce_response *response = body;
+    t.acknowledged +=
+        e == ERR_NONE && response->responses[0].partition_responses[0].error_code == 0;
+}
+
+static void produce_for(int64_t ms)
+{
+    struct buf bytes = {0};
+    batch_put(&bytes, &(struct batch_spec){0, 1, -1, 1767225600000, 20});
+    t.open_max = t.open_sum = t.unread_sum = 0;
+    for (int64_t i = 0; i < ms / EVERY_MS; i++) {
+        struct wire_produce_request_topic_data_partition_data data = {
+            (int32_t)(t.sent++ % PARTITIONS), buf_slice(&bytes)};
+        struct wire_produce_request_topic_data topic = {
+            .name = slice_str("t"), .partition_data = &data, .partition_data_count = 1};
+        struct wire_produce_request request = {
+            .acks = -1, .timeout_ms = CALL_MS, .topic_data = &topic, .topic_data_count = 1};
+        sim_host_enter(w.client_host);
+        net_call(w.client, &(struct net_call_args){.api = WIRE_API_PRODUCE,
+                                                   .version = 9,
+                                                   .request = &request,
+                                                   .timeout_ms = CALL_MS,
+                                                   .done = on_produced});
+        sim_host_leave();
+        house_run_for(&w, EVERY_MS * 1000L);
+        t.open_max = max_i64(t.open_max, appended() - t.acknowledged);
+        t.open_sum += appended() - t.acknowledged;
+        t.unread_sum += t.sent - appended();
+    }
+    buf_fini(&bytes);
+}
+
+/* Broker 1 leads. The syncs of the brokers in the bit set `slow` take `sync_ms`. */
+static void start(unsigned slow, int64_t sync_ms)
+{
+    static int32_t replicas[BROKERS] = {1, 2, 3};
+    struct wire_create_topics_request_topics_assignments assignments[PARTITIONS];
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        assignments[i] =
+            (struct wire_create_topics_request_topics_assignments){i, replicas, BROKERS};
+    }
+    memset(&t, 0, sizeof t);
+    house_init_with(&w, &(struct house_options){.seed = 5,
+                                                .controllers = 1,
+                                                .brokers = BROKERS,
+                                                .settings = "log.flush.interval.messages=1\n"
+                                                            "craft.journal.bytes=134217728\n"
+                                                            "replica.lag.time.max.ms=30000\n"});
+    HOUSE_UNTIL(&w, 30, house_all_unfenced(&w));
+    house_create(&w, &(struct wire_create_topics_request_topics){.name = slice_str("t"),
+                                                                 .num_partitions = -1,
+                                                                 .replication_factor = -1,
+                                                                 .assignments = assignments,
+                                                                 .assignments_count = PARTITIONS});
+    house_run_for(&w, 2 * HOUSE_SECOND_US);
+    produce_for(1000);
+    for (int32_t id = 1; id <= BROKERS; id++) {
+        sim_disk_set_sync_time(broker(id)->disk, (slow >> id & 1) != 0 ? sync_ms * 1000 : 1000);
+    }
+    produce_for(30 * sync_ms);
+    produce_for(20 * sync_ms + 100); /* it has settled */
+}
+
+static void end(void)
+{
+    HOUSE_UNTIL(&w, 30, t.acknowledged == t.sent);
+    house_fini(&w);
+}
+
+enum { LEADER = 1 << 1, FOLLOWER = 1 << 3, ALL = LEADER | 1 << 2 | FOLLOWER };
+
+static const struct {
+    unsigned slow;
+    int64_t sync_ms;
+} rows[] = {{ALL, 1}, {ALL, 100}, {ALL, 300}, {LEADER, 300}, {FOLLOWER, 300}};
+
+/* A second stall shows that the first has not raised the bound. */
+START_TEST(a_stall_leaves_few_records_that_a_failover_would_repeat)
+{
+    start(rows[_i].slow, rows[_i].sync_ms);
+    int64_t bound = max_i64(max_i64(250, 4 * rows[_i].sync_ms) / EVERY_MS, t.open_max);
+    for (int stalls = 0; stalls < 2; stalls++) {
+        sim_host_pause(broker(2)->host);
+        produce_for(3000);
+        ck_assert_int_le(appended() - t.acknowledged, bound + IN_FLIGHT_MAX);
+        sim_host_resume(broker(2)->host);
+        produce_for(100 + 8 * rows[_i].sync_ms);
+    }
+    end();
+}
+END_TEST
+
+START_TEST(slow_syncs_hardly_leave_a_request_in_the_socket)
+{
+    start(rows[_i].slow, rows[_i].sync_ms);
+    ck_assert_int_le(20 * t.unread_sum, t.open_sum);
+    end();
+}
+END_TEST
+
+START_TEST(nor_in_the_first_round_trip_of_a_connection)
+{
+    start(LEADER, 300);
+    HOUSE_UNTIL(&w, 30, t.acknowledged == t.sent);
+    sim_host_enter(w.client_host);
+    net_client_free(w.client);
+    w.client = net_client_new(
+        w.client_loop, &(struct net_client_options){.host = "b1", .port = HOUSE_BROKER_PORT});
+    sim_host_leave();
+    produce_for(1000);
+    ck_assert_int_le(20 * t.unread_sum, t.open_sum);
+    end();
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tc = tcase_create("pipeline");
+    tcase_set_timeout(tc, 120);
+    tcase_add_loop_test(tc, a_stall_leaves_few_records_that_a_failover_would_repeat, 0,
+                        ARRAY_LEN(rows));
+    tcase_add_loop_test(tc, slow_syncs_hardly_leave_a_request_in_the_socket, 0, ARRAY_LEN(rows));
+    tcase_add_test(tc, nor_in_the_first_round_trip_of_a_connection);
+    return unit_run(suite_create("pipeline"), tc);
+}
