@@ -17,12 +17,15 @@
  *   craft-lookup     4 per log directory: uncached indexes and batch headers, for clients and
  *                    dead letters
  *   craft-locate     4 per log directory: the same for followers and coordinators
+ *   craft-check      4 per log directory: checking cached records for consumers
+ *   craft-backlog    4 per log directory: reading and checking uncached records for consumers
  *   cold-read        4 for the main loop, 4 for all others: uncached records of a fetch response
  *   craft-query      2: large responses that only read the metadata image
  *   craft-cleaner    1 per running compaction, at low priority; 1 stays
  *   craft-scrub      up to 3: verifying and repairing segments
  *   craft-move       1, at low priority: copying replicas between directories
- *   craft-remove     1: the first scan, removals, and the list of set-aside files
+ *   craft-remove     1: the first scan, removals, the list of set-aside files, and the replay of
+ *                    journals, which starts up to 31 more for its syncs
  *   craft-space      1 per directory: free space, the disk reserve
  *   craft-tiered     2: building, merging and compacting remote segments
  *   craft-cache      2: checking downloads

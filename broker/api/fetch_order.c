@@ -3,12 +3,16 @@
  * A request that names all its partitions is served in their order (KIP-74). In an incremental
  * session they form a queue, in which one that was served goes last, and a better rank overtakes:
  * so a backlog delays neither a quiet partition nor an acks=all write. The head of the queue is
- * overtaken only once, and then goes last even if it has nothing to give, so nothing starves. */
+ * overtaken only once, and then goes last even if it has nothing to give, so nothing starves.
+ *
+ * A broker with more logs than open files bounds the partitions with records in such a response.
+ * Those that it leaves out come first in the next. */
 #include <stdlib.h>
 
 #include "base/mem.h"
 #include "broker/api/fetch_private.h"
 #include "broker/replica/prefetch.h"
+#include "broker/replica/replicas.h"
 
 enum {
     /* A response is full when the first batches of so many partitions did not fit into it. */
@@ -20,7 +24,7 @@ static enum fetch_rank rank_of(const struct fetch_entry *entry)
     if (entry->is_at_end) {
         return FETCH_RANK_AT_END;
     }
-    if (!entry->session->incremental || entry->was_overtaken) {
+    if (!entry->session->incremental || entry->was_overtaken || entry->was_left_out) {
         return FETCH_RANK_FIRST;
     }
     if (entry->fetch_offset >= entry->caught_up_offset) {
@@ -95,6 +99,16 @@ bool fetch_order_is_full(const struct fetch *fetch, const struct fetch_pass *pas
     return awaits_enough || pass->misfits >= MISFITS_MAX;
 }
 
+/* A consumer without a session would name the same partitions first again, and starve the others.
+ */
+bool fetch_order_lacks_files(const struct fetch *fetch, const struct fetch_pass *pass)
+{
+    enum { FILES_PER_LOG = 2 }; /* a segment and its index */
+    return (fetch_is_follower(fetch) || fetch->session->incremental) &&
+           pass->logs * FILES_PER_LOG >= broker_replicas_files_max(fetch->broker) &&
+           broker_replicas_lack_files(fetch->broker);
+}
+
 int32_t fetch_reachable_min_bytes(const struct fetch *fetch, int32_t min_bytes)
 {
     const struct list *entries = &fetch->session->entries;
@@ -113,6 +127,7 @@ void fetch_order_advance(struct fetch *fetch)
         struct fetch_entry *entry = result->entry;
         bool is_served = result->read.length > 0;
         bool had_turn = is_served || (entry->was_overtaken && !list_empty(&entry->due_node));
+        entry->was_left_out = result->is_left_out;
         entry->was_overtaken = is_head && !is_served && result->follows_records;
         is_head = is_head && !is_served && !result->follows_records;
         if (is_served) {

@@ -147,6 +147,9 @@ void describe_conditions(const struct broker *broker, struct arena *arena,
     add_throttles(&c);
     add_delays(&c);
     add_losses(&c);
+    if (broker_replicas_lack_files(broker)) {
+        add(&c, WIRE_CONDITION_OPEN_FILES, broker_replicas_files_max(broker), slice_str(""));
+    }
     struct wire_condition migration;
     if (daemon_migration_condition(broker->image, &migration)) {
         add(&c, (enum wire_condition_kind)migration.kind, 0, migration.detail);

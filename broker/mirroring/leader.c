@@ -104,10 +104,11 @@ static void maybe_load(struct mirrored_partition *p)
         return;
     }
     p->load = MEM_NEW(struct mirror_load);
-    *p->load = (struct mirror_load){.job = {.read = read_last, .done = on_loaded, .urgent = true},
-                                    .partition = p,
-                                    .end = end,
-                                    .offset = offset};
+    *p->load = (struct mirror_load){
+        .job = {.read = read_last, .done = on_loaded, .cls = REPLICA_LOOKUP_URGENT},
+        .partition = p,
+        .end = end,
+        .offset = offset};
     replica_view_start(r, &p->load->job, offset, 1);
 }
 

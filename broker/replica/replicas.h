@@ -19,6 +19,10 @@ void broker_replicas_start(struct broker *broker);
 /* The open files of all logs. */
 struct store_files *broker_replicas_files(const struct broker *broker);
 
+/* How many of them may stay open, and whether the broker has more logs than that. */
+uint32_t broker_replicas_files_max(const struct broker *broker);
+bool broker_replicas_lack_files(const struct broker *broker);
+
 /* Follows the difference of two published images. The first call (from the empty image) has the
  * directories looked through and every log of this broker opened, and recovered if it was not
  * closed cleanly, on threads. */

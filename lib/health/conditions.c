@@ -125,6 +125,14 @@ static void check_access(const struct evaluation *e, const char *target,
                     "the kernel may kill it when requests queue up: raise the limit, or lower "
                     "queued.max.request.bytes, and restart it");
         break;
+    case WIRE_CONDITION_OPEN_FILES:
+        health_warn(health_add(e->report, HEALTH_BROKER, target,
+                               "it has more logs than the %" PRId64 " files that it may keep open",
+                               c->value),
+                    "open_files_low", HEALTH_NOBODY,
+                    "reopening them slows writes and replication: raise its limit of open files "
+                    "(ulimit -n, LimitNOFILE) to 24 for each log, and restart it");
+        break;
     case WIRE_CONDITION_MIGRATION:
         if (!e->facts->by_node) { /* the controller has a metric with its own alert */
             health_warn(health_add(e->report, HEALTH_CONTROLLER, target,

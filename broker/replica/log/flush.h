@@ -45,8 +45,12 @@ void replica_flushes_detach(struct broker *broker);
 /* An estimate, for a replica that has its log. The kernel may have written them back. */
 uint64_t replica_unsynced_bytes(const struct replica *r);
 
-/* Would a direct flush spare the next recovery from reading synced bytes (store/log/resume.h)? The
- * journal's checkpoints do not. */
+/* Right after a flush of its log has begun. NULL: it leaves no resume point (store/log/resume.h).
+ */
+struct store_resume *replica_maybe_begin_resume(struct replica *r, struct store_flush *flush);
+
+/* Would a direct flush spare the next recovery from reading synced bytes? The journal's checkpoints
+ * leave no resume point while writes wait for them, nor during an append. */
 bool replica_lacks_resume_point(const struct replica *r);
 
 #endif

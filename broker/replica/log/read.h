@@ -10,12 +10,21 @@
 
 /* ---- any work on a view ---- */
 
+/* Each class has its own threads, so that a job queues only behind its like. */
+enum replica_lookup_class {
+    REPLICA_LOOKUP_CLIENT,  /* indexes and batch headers */
+    REPLICA_LOOKUP_URGENT,  /* the same for replication or a coordinator */
+    REPLICA_LOOKUP_CACHED,  /* checks a consumer's records, and reads nothing from the disk */
+    REPLICA_LOOKUP_BACKLOG, /* reads a consumer's records from the disk, and checks them */
+    REPLICA_LOOKUP_CLASSES
+};
+
 /* Embedded in its owner, who sets the first three members and keeps it until `done`. */
 struct replica_view_job {
     store_view_fn *read; /* on a thread; its argument is the job */
     /* On the loop, always. `r` is NULL if the result is void: the log has changed or is gone. */
     void (*done)(struct replica_view_job *job, struct replica *r);
-    bool urgent; /* for replication or a coordinator: does not queue behind clients */
+    enum replica_lookup_class cls;
 
     struct broker *broker;
     struct uuid topic_id;

@@ -12,10 +12,11 @@
  * - its recovery dropped nothing but an append that was never synced,
  * - it reaches every offset that this file or a checkpoint has for it, and has no known damage.
  *
- * A process confirms a valid file before it opens a log: it writes it again with its own epoch. A
- * second crash then leaves the logs intact too. That file is *unchecked*, and stays until all its
- * logs are open. Whoever would destroy the evidence against one of them, by creating or truncating
- * it, first removes the file. Later files have an intact log with the end that it had when opened.
+ * A process confirms a valid file before it opens a log, and without waiting for the replay of the
+ * journal: it writes it again with its own epoch. A second crash then leaves the logs intact too.
+ * That file is *unchecked*, and stays until all its logs are open. Whoever would destroy the
+ * evidence against one of them, by creating or truncating it, first removes the file. Later files
+ * have an intact log with the end that it had when opened.
  *
  * Tiered logs are not listed: a recall does not wait for a replica that has lost its eligibility.
  * All calls are made on the main loop. */
@@ -27,12 +28,15 @@
 /* Reads the files, after broker_replicas_start(). Without it no log is listed or intact. */
 void broker_synced_logs_start(struct broker *broker);
 
-/* After the work queue of the replicas was freed. */
+/* After the work queues of the replicas were freed. */
 void broker_synced_logs_free(struct broker *broker);
 
 /* Before any log is opened, with the epoch of the registration before this one; -1: unknown. */
 void broker_synced_logs_confirm(struct broker *broker, const struct metadata_image *image,
                                 int64_t previous_epoch);
+
+/* The files of that call are being written. When they are, the replicas' `reopen_timer` fires. */
+bool broker_synced_logs_await_confirmation(const struct broker *broker);
 
 /* A thread may have removed a file (store/dir/synced_logs.h). */
 void broker_synced_logs_rewrite(struct broker *broker);

@@ -14,6 +14,12 @@ struct store_view {
 void store_log_nowait_begin(struct store_log *log)
 {
     log->nowait = true;
+    log->lacks_only_check = false;
+}
+
+bool store_log_lacks_only_check(const struct store_log *log)
+{
+    return log->lacks_only_check;
 }
 
 int64_t store_log_nowait_end(struct store_log *log)

@@ -85,6 +85,10 @@ enum err store_log_verify_span(struct store_log *log, struct store_span *span) M
 enum err store_log_read_verified(struct store_log *log, const struct store_read_query *query,
                                  bool is_at_end, struct store_read *out) MUST_USE;
 
+/* Has that, since store_log_nowait_begin(), found its bytes cached but too many for a loop to
+ * check? */
+bool store_log_lacks_only_check(const struct store_log *log);
+
 /* ---- aborted transactions: a thread brings them into the page cache ---- */
 
 /* Lists what store_log_aborted() would read, in a private form. Reads nothing. */

@@ -44,12 +44,12 @@ static uint32_t trusted_end(const struct segment *seg, const struct store_span *
     return span->position >= trust->from && span->position < trust->to ? trust->to : span->position;
 }
 
-static enum err verify_pinned(const struct store_log *log, struct segment *seg,
-                              struct store_span *span)
+static enum err verify_pinned(struct store_log *log, struct segment *seg, struct store_span *span)
 {
     bool is_small = span->length <= SMALL_BYTES;
     /* A read that may not wait tells of a miss by itself. */
-    if (!(is_small && log->nowait) && !is_in_memory(seg->file, span)) {
+    bool has_missed = !(is_small && log->nowait) && !is_in_memory(seg->file, span);
+    if (has_missed) {
         trust_note_miss(&seg->trust, span->position);
     }
     struct piece_scan piece = {.file = seg->file,
@@ -62,6 +62,7 @@ static enum err verify_pinned(const struct store_log *log, struct segment *seg,
         return ERR_NONE;
     }
     if (log->nowait && piece.end - piece.from > SMALL_BYTES) {
+        log->lacks_only_check = !has_missed;
         return ERR_WOULD_BLOCK;
     }
     enum err e = piece_verify(&piece);

@@ -1,5 +1,6 @@
 /* Nothing of the disk is cached: whoever reads a log gets the right result, and the main loop
  * makes no read that waits. Whole requests are in sim/house/test_cold_reads. */
+#include <pthread.h>
 #include <stdatomic.h>
 #include <unistd.h>
 
@@ -174,6 +175,65 @@ START_TEST(an_error_of_the_thread_reaches_the_reader)
 }
 END_TEST
 
+/* ---- a backlog beside other readers ---- */
+
+static pthread_rwlock_t slow_disk = PTHREAD_RWLOCK_INITIALIZER;
+static atomic_bool is_cold;
+static atomic_int backlog_reads;
+
+static bool is_cached_unless_cold(void *state, int fd, uint64_t at, size_t len)
+{
+    (void)state, (void)fd, (void)at, (void)len;
+    if (is_cold && gettid() != getpid()) { /* its reads would follow */
+        backlog_reads++;
+        pthread_rwlock_rdlock(&slow_disk);
+        pthread_rwlock_unlock(&slow_disk);
+        return false;
+    }
+    return !is_cold;
+}
+
+/* Its records are too many for the main loop to check, and the misses have made them untrusted. */
+START_TEST(a_backlog_delays_neither_checks_of_cached_records_nor_other_lookups)
+{
+    enum { RECORDS = 8000, THREADS = 4, BACKLOGS = 2 * THREADS };
+    struct replica_fixture f;
+    struct replica_read backlogs[BACKLOGS];
+    struct store_read out;
+    bool backlog_is_ready = false;
+    start(&f, NULL);
+    fixture_replicate(&f, END, RECORDS, 0);
+    f.r->recent_until_ms = 0;
+    disk.ops.pread_nowait = disk.real->pread_nowait;
+    disk.ops.is_cached = is_cached_unless_cold;
+    struct replica_read read = read_at(END);
+    read.query.end_offset = END + RECORDS;
+    read.verifies = true;
+    is_cold = true;
+    pthread_rwlock_wrlock(&slow_disk);
+    for (int i = 0; i < BACKLOGS; i++) {
+        backlogs[i] = read;
+        backlogs[i].arg = &backlog_is_ready;
+        ck_assert_int_eq(replica_read(f.r, &backlogs[i], &out), ERR_WOULD_BLOCK);
+    }
+    FIXTURE_UNTIL(&f, backlog_reads == THREADS);
+    is_cold = false;
+    look_up(&f, &read);
+    assert_reads_from(&f, &read, END);
+
+    disk.ops.pread_nowait = never_cached;
+    read = read_at(10);
+    look_up(&f, &read);
+    assert_reads_from(&f, &read, 10);
+    ck_assert(!backlog_is_ready);
+    pthread_rwlock_unlock(&slow_disk);
+    for (int i = 0; i < BACKLOGS; i++) {
+        replica_lookup_free(backlogs[i].lookup);
+    }
+    fixture_stop(&f);
+}
+END_TEST
+
 static int records_loaded;
 
 static enum err count_record(void *arg, const struct wire_batch *batch,
@@ -276,6 +336,7 @@ int main(void)
     tcase_add_test(tc, a_lookup_goes_on_behind_a_gap);
     tcase_add_test(tc, a_position_from_before_a_truncation_is_not_used);
     tcase_add_test(tc, an_error_of_the_thread_reaches_the_reader);
+    tcase_add_test(tc, a_backlog_delays_neither_checks_of_cached_records_nor_other_lookups);
     tcase_add_test(tc, a_coordinator_loads_its_log);
     tcase_add_test(tc, a_move_copies_the_log);
     tcase_add_test(tc, the_cleaner_learns_the_age_of_segments);

@@ -361,12 +361,18 @@ START_TEST(a_checkpoint_syncs_its_logs_together)
 {
     enum { LOGS = 200 };
     start_with_records(1, true, LOGS);
+    growth_bytes = 1;
     sim_disk_set_sync_time(t.node->disk, SYNC_US);
     for (int i = 0; i < 20; i++) { /* fills the journal twice */
         int64_t began_us = now_us();
         produce(0, LOGS);
         ck_assert_int_lt(now_us() - began_us, LOGS / 5 * (int64_t)SYNC_US);
     }
+    int resume_points = 0; /* writes have waited for most of these flushes */
+    for (int i = 0; i < LOGS; i++) {
+        resume_points += size_of(i, STORE_RESUME_FILE) > 0;
+    }
+    ck_assert_int_lt(resume_points, LOGS / 4);
     house_fini(&house);
 }
 END_TEST
@@ -422,6 +428,61 @@ START_TEST(resume_points_of_many_active_logs_are_at_most_a_minute_old)
 }
 END_TEST
 
+/* There are two in a minute. Such small records add nothing to the indexes. */
+START_TEST(a_busy_log_is_flushed_only_by_the_checkpoints)
+{
+    enum { LOGS = 50, MINUTES = 3 };
+    growth_bytes = 1;
+    start(1, true, LOGS);
+    uint64_t syncs = 0;
+    for (int i = 0; i < (1 + MINUTES) * 6; i++) {
+        produce(0, LOGS);
+        uint64_t before = sim_disk_calls(t.node->disk, SIM_OP_SYNC);
+        house_run_for(&house, 10 * (int64_t)HOUSE_SECOND_US);
+        syncs += i < 6 ? 0 : sim_disk_calls(t.node->disk, SIM_OP_SYNC) - before;
+    }
+    ck_assert_uint_le(2 * syncs, 5L * LOGS * MINUTES);
+    ck_assert_int_gt(size_of(0, STORE_RESUME_FILE), 0);
+    house_fini(&house);
+}
+END_TEST
+
+/* ---- a second crash ---- */
+
+static int unclean_elections;
+
+static void count_unclean(void *arg, enum log_level level, const char *line)
+{
+    (void)arg;
+    (void)level;
+    unclean_elections += strstr(line, "unclean election") != NULL;
+}
+
+/* The journal has become slow to read, so its replay outlasts the registration by far. */
+START_TEST(a_second_crash_during_the_replay_leaves_the_logs_intact)
+{
+    start_with_records(1, true, FEW);
+    house_run_for(&house, HOUSE_SECOND_US);
+    house.nodes[0].log.write = count_unclean;
+    crash(crashes[_i]);
+    sim_disk_set_speed(t.node->disk, HOUSE_SECOND_US, HOUSE_SECOND_US);
+    sim_disk_set_slow_path(t.node->disk, STORE_JOURNAL_FILE);
+    sim_host_boot(t.node->host);
+    house_node_start(t.node, true);
+    house_run_for(&house, 15 * (int64_t)HOUSE_SECOND_US);
+    ck_assert_int_eq(count_logs(NULL), 0);
+    crash(crashes[_i]);
+    sim_disk_heal(t.node->disk);
+    restart(FEW);
+    HOUSE_UNTIL(&house, 60, house_all_unfenced(&house));
+    house_run_for(&house, HOUSE_SECOND_US);
+    ck_assert_int_eq(count_logs(has_all_records), FEW);
+    produce(0, FEW);
+    ck_assert_int_eq(unclean_elections, 0);
+    house_fini(&house);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("flushes");
@@ -438,5 +499,8 @@ int main(void)
     tcase_add_test(tc, a_checkpoint_syncs_its_logs_together);
     tcase_add_test(tc, a_topic_that_is_created_again_waits_for_no_checkpoint);
     tcase_add_loop_test(tc, resume_points_of_many_active_logs_are_at_most_a_minute_old, 0, 2);
+    tcase_add_test(tc, a_busy_log_is_flushed_only_by_the_checkpoints);
+    tcase_add_loop_test(tc, a_second_crash_during_the_replay_leaves_the_logs_intact, 0,
+                        ARRAY_LEN(crashes));
     return unit_run(suite_create("flushes"), tc);
 }
