@@ -119,7 +119,7 @@ PUBLIC = {
     "lib/net": "net.h server/response.h "
                "client/tokens.h http/url.h http/http_request.h http/http_status.h "
                "http/http_rest.h http/libcurl.h loop/stalls.h server/failures.h "
-               "server/families.h server/pool.h client/rotation.h",
+               "server/families.h server/pipeline.h server/pool.h client/rotation.h",
     "lib/objects": "objects.h backend.h",
     "lib/remote": "remote.h",
     "lib/remote/upkeep": "verify.h rewrite.h notes.h",
