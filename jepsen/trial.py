@@ -70,7 +70,7 @@ class Options:
     kinds: list[str] = field(default_factory=list)  # none: all
     command: str = ""  # that repeats it
     named_settings: list[str] = field(default_factory=list)  # by --set
-    has_safe_defaults: bool = False  # craft.defaults.version=1
+    has_safe_defaults: bool = False  # craft.defaults.version is 1 or higher
     levels: list[str] = field(default_factory=list)  # by --feature
     topic: dict[str, str] = field(default_factory=dict)  # by --topic
     waits_for_all: bool = True  # acks=all

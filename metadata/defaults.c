@@ -197,3 +197,17 @@ const char *metadata_default_text(const struct settings_view *view, struct slice
     }
     return value == 0 ? NULL : arena_printf(arena, "%" PRId32, value);
 }
+
+const char *metadata_group_default_text(const struct metadata_image *image, const char *name)
+{
+    const char *text = NULL;
+    if (strcmp(name, "share.isolation.level") == 0) {
+        text = "read_committed";
+    } else if (strcmp(name, "errors.deadletterqueue.copy.record.enable") == 0) {
+        text = "true";
+    }
+    bool applies = text != NULL && image != NULL &&
+                   metadata_feature_level(image, slice_str(METADATA_DEFAULTS_FEATURE)) >=
+                       METADATA_DEFAULTS_LEVEL_QUEUES;
+    return applies ? text : NULL;
+}

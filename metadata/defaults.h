@@ -7,6 +7,11 @@
  *   min.insync.replicas           2 for three or more replicas, otherwise 1
  *   log.flush.interval.messages   1
  *
+ * Level 2 adds those of a share group:
+ *
+ *   share.isolation.level                       read_committed
+ *   errors.deadletterqueue.copy.record.enable   true
+ *
  * settings_topic_effective() and settings_chain() report them as defaults; none is stored. The
  * minimum differs by partition, so whoever acts on it calls metadata_min_isr_of(). */
 #ifndef METADATA_DEFAULTS_H
@@ -19,7 +24,9 @@ struct settings_view;
 
 #define METADATA_DEFAULTS_FEATURE "craft.defaults.version"
 
-/* `image` may be NULL. */
+enum { METADATA_DEFAULTS_LEVEL_QUEUES = 2, METADATA_DEFAULTS_LEVEL_NEWEST = 2 };
+
+/* Is the feature at level 1 or higher? `image` may be NULL. */
 bool metadata_has_safe_defaults(const struct metadata_image *image);
 
 /* ---- the default factor ----
@@ -104,5 +111,8 @@ int32_t metadata_min_isr_of(const struct metadata_image *image, int32_t setting,
 /* The default of that server setting as text, for `topic` ("": a new one); NULL: the table's. */
 const char *metadata_default_text(const struct settings_view *view, struct slice topic,
                                   const char *name, struct arena *arena);
+
+/* The default of that group setting; NULL: the table's. `image` may be NULL. */
+const char *metadata_group_default_text(const struct metadata_image *image, const char *name);
 
 #endif

@@ -47,9 +47,11 @@ bool metadata_awaits_finalize(const struct metadata_image *image)
 static bool could_have_defaults(const struct metadata_image *image)
 {
     struct metadata_iter it = metadata_brokers(image);
-    bool could = !metadata_has_safe_defaults(image);
+    struct slice name = slice_str(METADATA_DEFAULTS_FEATURE);
+    int16_t next = (int16_t)(metadata_feature_level(image, name) + 1);
+    bool could = next <= METADATA_DEFAULTS_LEVEL_NEWEST;
     for (const struct metadata_broker *b; could && (b = metadata_broker_next(&it)) != NULL;) {
-        could = metadata_ranges_contain(b->features, slice_str(METADATA_DEFAULTS_FEATURE), 1);
+        could = metadata_ranges_contain(b->features, name, next);
     }
     return could;
 }

@@ -3,9 +3,13 @@
 
 #include <stdlib.h>
 
+#include "metadata/image/image.h"
+
 struct counted_name {
     struct slice name;
     size_t lists;
+    bool is_resolved;
+    struct uuid first_id; /* of its topic when it was first resolved; zero: there was none */
 };
 
 struct group_name_list {
@@ -144,11 +148,32 @@ struct group_resolved group_subscribed_resolve(struct group_subscribed *all,
         struct slice *names = mem_zalloc(all->names.count, sizeof *names);
         size_t count = 0;
         size_t at = 0;
-        for (const struct counted_name *n; (n = map_next(&all->names, &at)) != NULL;) {
+        for (struct counted_name *n; (n = map_next(&all->names, &at)) != NULL;) {
             names[count++] = n->name;
+            if (!n->is_resolved && shard->image != NULL) {
+                const struct metadata_topic *topic = group_topic_by_name(shard, n->name);
+                n->first_id = topic == NULL ? UUID_ZERO : topic->id;
+                n->is_resolved = true;
+            }
         }
         resolve(&all->resolved, shard, names, count);
         mem_free(names);
     }
     return all->resolved;
+}
+
+void group_subscribed_note_deletion(struct group_subscribed *all, struct slice name)
+{
+    struct counted_name *n = map_get(&all->names, name);
+    if (n != NULL) {
+        n->first_id = UUID_ZERO;
+        n->is_resolved = true;
+    }
+}
+
+bool group_subscribed_precedes(const struct group_subscribed *all,
+                               const struct metadata_topic *topic)
+{
+    const struct counted_name *n = map_get(&all->names, topic->name);
+    return n != NULL && n->is_resolved && !uuid_eq(n->first_id, topic->id);
 }

@@ -36,6 +36,13 @@ bool group_subscribed_has(const struct group_subscribed *all, struct slice name)
 struct group_resolved group_subscribed_resolve(struct group_subscribed *all,
                                                const struct group_shard *shard);
 
+/* Has the topic appeared while its name was subscribed? That is not stored, so a new coordinator
+ * knows it only if it has found the name without a topic, or notes the deletion of an earlier one.
+ */
+bool group_subscribed_precedes(const struct group_subscribed *all,
+                               const struct metadata_topic *topic);
+void group_subscribed_note_deletion(struct group_subscribed *all, struct slice name);
+
 /* The names may repeat and have any order. True if the subscription has changed. */
 bool group_subscription_set(struct group_subscribed *all, struct group_subscription *s,
                             const struct slice *names, size_t count);

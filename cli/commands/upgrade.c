@@ -3,6 +3,7 @@
 #include "cli/client/cluster.h"
 #include "cli/client/admin/features.h"
 #include "cli/client/admin/health.h"
+#include "cli/client/admin/queue_outlook.h"
 #include "cli/client/admin/quorum.h"
 #include "cli/frame/hints.h"
 #include "health/exposure.h"
@@ -97,6 +98,7 @@ static void announce_defaults(struct cli *cli, const struct health_facts *facts)
             cli_say(cli, "with craft " CRAFT_VERSION " %s", refusal);
         }
     }
+    queue_outlook(cli, facts, &outlook);
     for (size_t i = 0; i < outlook.count; i++) {
         cli_say(cli, "the last step: %s: %s", outlook.items[i].target, outlook.items[i].text);
     }

@@ -226,17 +226,21 @@ static enum err check_elr(const struct update *u, int16_t elr, struct slice *why
     return ERR_INVALID_UPDATE_VERSION;
 }
 
-/* The minimum in effect changes with the level, so who was eligible is so no longer. */
+/* The minimum in effect changes between level 0 and the others, so who was eligible is so no
+ * longer. */
 static enum err update_defaults(const struct update *u, int16_t level, struct slice *why)
 {
     int16_t encoding = metadata_format_encoding(u->in->image);
     if (level > 0 && proposed(u, METADATA_ENCODING_FEATURE, encoding) == METADATA_ENCODING_KAFKA) {
         *why =
-            slice_str(METADATA_DEFAULTS_FEATURE " 1 needs " METADATA_ENCODING_FEATURE
-                                                " 1: nodes of Apache Kafka have other defaults.");
+            decide_text(u->in->arena,
+                        METADATA_DEFAULTS_FEATURE " %d needs " METADATA_ENCODING_FEATURE
+                                                  " 1: nodes of Apache Kafka have other defaults.",
+                        level);
         return ERR_INVALID_UPDATE_VERSION;
     }
-    if (decide_elr_enabled(u->in->image)) {
+    if (decide_elr_enabled(u->in->image) &&
+        (level > 0) != metadata_has_safe_defaults(u->in->image)) {
         decide_elr_clear(u->in, slice_str(""), u->out);
     }
     return ERR_NONE;
@@ -391,7 +395,7 @@ static enum err update_one(struct update *u,
     if (level != now && slice_eq_str(update->feature, METADATA_MIRROR_FEATURE)) {
         TRY(decide_features_check_mirror(in, u->quorum, level, why));
     }
-    if (level != now && slice_eq_str(update->feature, METADATA_DEFAULTS_FEATURE)) {
+    if (slice_eq_str(update->feature, METADATA_DEFAULTS_FEATURE)) {
         TRY(update_defaults(u, level, why));
     }
     bool of_elr = slice_eq_str(update->feature, METADATA_ELR_FEATURE);

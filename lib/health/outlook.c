@@ -64,15 +64,23 @@ bool health_minimum_is_leftover(const struct health_facts *facts)
     return is_stored && !is_in_file;
 }
 
-struct topics {
+struct names {
     size_t count;
     struct slice last;
     struct buf names;
 };
 
+static void add_name(struct names *list, struct slice name)
+{
+    list->last = name;
+    if (list->count++ < NAMES_MAX) {
+        buf_printf(&list->names, "%s%.*s", list->count > 1 ? ", " : "", SLICE_ARG(name));
+    }
+}
+
 struct tally {
     bool loses_stored; /* the cluster-wide minimum */
-    struct topics rising;
+    struct names rising;
 };
 
 /* The partitions of a topic must be adjacent. */
@@ -82,12 +90,8 @@ static void count_partition(struct tally *tally, struct slice topic, size_t repl
     bool is_default = source == SETTINGS_SOURCE_DEFAULT ||
                       (source == SETTINGS_SOURCE_CLUSTER && tally->loses_stored);
     bool rises = is_default && metadata_min_isr(METADATA_MIN_ISR_UNSET, replicas) > 1;
-    struct topics *list = &tally->rising;
-    if (rises && !slice_eq(list->last, topic)) {
-        list->last = topic;
-        if (list->count++ < NAMES_MAX) {
-            buf_printf(&list->names, "%s%.*s", list->count > 1 ? ", " : "", SLICE_ARG(topic));
-        }
+    if (rises && !slice_eq(tally->rising.last, topic)) {
+        add_name(&tally->rising, topic);
     }
 }
 
@@ -104,8 +108,8 @@ static void count_image(struct tally *tally, const struct settings_view *view, s
     }
 }
 
-static void add_topics(struct health_report *report, const char *target, const char *text,
-                       struct topics *list)
+static void add_names(struct health_report *report, const char *target, const char *text,
+                      struct names *list)
 {
     if (list->count > 0) {
         health_add(report, HEALTH_REPLICAS, target, "%s (%zu): %.*s%s", text, list->count,
@@ -137,9 +141,9 @@ static void describe_topics(const struct health_site *site, struct health_report
                    hint_text(report->arena,
                              HINT("config unset defaults", .names = {slice_str(HEALTH_MIN_ISR)})));
     }
-    add_topics(report, HEALTH_MIN_ISR,
-               "it rises to 2, so acks=all needs two replicas in sync, in these topics",
-               &tally.rising);
+    add_names(report, HEALTH_MIN_ISR,
+              "it rises to 2, so acks=all needs two replicas in sync, in these topics",
+              &tally.rising);
 }
 
 /* ---- syncs ---- */
@@ -183,12 +187,55 @@ static void describe_syncs(const struct health_facts *facts, struct health_repor
     }
 }
 
-void health_outlook(const struct health_site *site, struct health_report *report)
+/* ---- queues ---- */
+
+#define ISOLATION "share.isolation.level"
+#define COPY "errors.deadletterqueue.copy.record.enable"
+
+bool health_has_queues(const struct health_facts *facts)
 {
     bool has_queues = false;
-    for (size_t i = 0; site->facts != NULL && i < site->facts->partition_count; i++) {
-        has_queues |= slice_eq_str(site->facts->partitions[i].topic, "__share_group_state");
+    for (size_t i = 0; facts != NULL && i < facts->partition_count; i++) {
+        has_queues |= slice_eq_str(facts->partitions[i].topic, "__share_group_state");
     }
+    return has_queues;
+}
+
+void health_outlook_of_queues(const struct wire_describe_configs_response *groups,
+                              struct health_report *report)
+{
+    struct names isolated = {0};
+    struct names copying = {0};
+    if (groups == NULL) {
+        health_add(report, HEALTH_SETTINGS, "share groups",
+                   "not all could be read. Those that do not set them get " ISOLATION
+                   "=read_committed and " COPY "=true");
+    }
+    for (int32_t i = 0; groups != NULL && i < groups->results_count; i++) {
+        const struct wire_describe_configs_response_results *group = &groups->results[i];
+        if (health_setting_of(group, ISOLATION).source == SETTINGS_SOURCE_DEFAULT) {
+            add_name(&isolated, group->resource_name);
+        }
+        if (health_setting_of(group, COPY).source == SETTINGS_SOURCE_DEFAULT &&
+            health_setting_of(group, "errors.deadletterqueue.topic.name").value.len > 0) {
+            add_name(&copying, group->resource_name);
+        }
+    }
+    add_names(report, ISOLATION,
+              "it becomes read_committed, so aborted records are skipped and an open transaction "
+              "delays later ones, in these share groups",
+              &isolated);
+    add_names(report, COPY,
+              "it becomes true, so readers of the dead-letter topic see the keys and values of "
+              "failed records, in these share groups",
+              &copying);
+}
+
+/* ---- all changes of level 1 ---- */
+
+void health_outlook(const struct health_site *site, struct health_report *report)
+{
+    bool has_queues = health_has_queues(site->facts);
     describe_topics(site, report);
     for (size_t i = 0; i < ARRAY_LEN(changes); i++) {
         if ((has_queues || !changes[i].is_of_queues) &&

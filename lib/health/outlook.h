@@ -33,6 +33,14 @@ void health_outlook(const struct health_site *site, struct health_report *report
 /* Why the default factor of level 1 would refuse a new topic, with the remedy; or NULL. */
 const char *health_foresee_refusal(const struct health_facts *facts, struct arena *arena);
 
+/* Has a share group been used? */
+bool health_has_queues(const struct health_facts *facts);
+
+/* Appends what level 2 changes for the share groups with these settings. NULL: they are not known.
+ */
+void health_outlook_of_queues(const struct wire_describe_configs_response *groups,
+                              struct health_report *report);
+
 /* Appends those findings under a heading, if there are any. */
 void health_outlook_print(const struct health_report *report, struct buf *out);
 

@@ -117,7 +117,11 @@ static void build(struct builder *b, enum settings_scope scope, struct slice res
     add_servers(b);
     if (!is_done(b) && (b->chain.count == 0 ||
                         b->chain.links[b->chain.count - 1].source != SETTINGS_SOURCE_DEFAULT)) {
-        add(b, SETTINGS_SOURCE_DEFAULT, b->row, b->skips_defaults ? NULL : b->row->default_text);
+        const char *text = scope == SETTINGS_GROUP
+                               ? metadata_group_default_text(b->view->image, b->row->name)
+                               : NULL;
+        text = text != NULL ? text : b->row->default_text;
+        add(b, SETTINGS_SOURCE_DEFAULT, b->row, b->skips_defaults ? NULL : text);
     }
 }
 

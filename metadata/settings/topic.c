@@ -118,7 +118,8 @@ const struct setting settings_group_rows[] = {
     ACTS("craft.share.redelivery.backoff.ms", INT, "0", "0..", DYNAMIC, NULL,
          "Delay before a record's second delivery, doubled for each further one; 0: none."),
     ACTS("errors.deadletterqueue.copy.record.enable", BOOLEAN, "false", NULL, DYNAMIC, NULL,
-         "A dead letter carries the record's key and value."),
+         "A dead letter carries the record's key and value. Not set, with "
+         "craft.defaults.version=2: true."),
     ACTS("errors.deadletterqueue.topic.name", STRING, "", "@topic", DYNAMIC, NULL,
          "Topic for records that are rejected or out of deliveries; empty: none."),
     ACTS("share.assignment.interval.ms", INT, "1000", "0..", DYNAMIC,
@@ -133,7 +134,9 @@ const struct setting settings_group_rows[] = {
     ACTS("share.heartbeat.interval.ms", INT, "5000", "1..", DYNAMIC,
          "group.share.heartbeat.interval.ms", "Heartbeat interval of a share group's members."),
     ACTS("share.isolation.level", STRING, "read_uncommitted", "read_committed|read_uncommitted",
-         DYNAMIC, NULL, "Whether a share group gets the records of open and aborted transactions."),
+         DYNAMIC, NULL,
+         "Whether a share group gets the records of open and aborted transactions. Not set, with "
+         "craft.defaults.version=2: read_committed."),
     ACTS("share.partition.max.record.locks", INT, "2000", "100..", DYNAMIC,
          "group.share.partition.max.record.locks",
          "Maximum records in flight for one share partition."),

@@ -76,12 +76,12 @@ class Queue:
         self.ask_coordinator("WriteShareGroupState", 0, StateEpoch=1, StateBatches=[
             {"LastOffset": records - 1, "DeliveryCount": 5}])
 
-    def register(self) -> None:
+    def register(self, **position: object) -> None:
         """Creates the group at its coordinator, where mirrors and backups find it."""
         def attempt() -> bool:
-            self.call(1, "FindCoordinator", 3, Key=self.group)
-            response = self.call(1, "AlterShareGroupOffsets", 0, GroupId=self.group, Topics=[
-                {"TopicName": self.topic, "Partitions": [{"StartOffset": 0}]}])
+            node = max(self.call(1, "FindCoordinator", 3, Key=self.group)["NodeId"], 1)
+            response = self.call(node, "AlterShareGroupOffsets", 0, GroupId=self.group, Topics=[
+                {"TopicName": self.topic, "Partitions": [position]}])
             return not (response["ErrorCode"] or
                         response["Responses"][0]["Partitions"][0]["ErrorCode"])
         wait_for(attempt, PATIENCE_S, f"the group {self.group}")

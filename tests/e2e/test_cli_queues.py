@@ -205,6 +205,19 @@ def the_group_commands_know_streams_groups(cluster: Cluster) -> None:
 
 
 @case
+def a_worker_gets_all_records_of_a_topic_that_is_created_again(cluster: Cluster) -> None:
+    topic, group = queue_of(cluster, 1, 1)
+    path = os.path.join(DIR, group)
+    with worker(cluster, topic, group, path):
+        wait_for(lambda: values_in(path) == [0], 60, "the first record")
+        at(cluster, "topic", "delete", topic)
+        cluster.settle()
+        create_topic(cluster, topic, 1, 3)
+        produce_all(cluster, topic, [{"value": str(n)} for n in range(1, 46)])
+        wait_for(lambda: values_in(path) == list(range(46)), 60, "the new topic's records")
+
+
+@case
 def a_worker_goes_on_when_each_broker_is_killed(cluster: Cluster) -> None:
     topic, group = queue_of(cluster, 3, 0)
     path = os.path.join(DIR, group)

@@ -258,7 +258,7 @@ def like_copies_a_cluster_and_changes_nothing() -> None:
         arguments: Any = SimpleNamespace(driver="craft", like="mine", like_topic=None, durable=None,
                                          feature=[], topic=[], set=[f"{causes.FACTOR}=3"],
                                          producer=[], consumer=[])
-        assert "craft.defaults.version=1" in survey.adopt_settings(arguments)[0]
+        assert "craft.defaults.version=2" in survey.adopt_settings(arguments)[0]
         assert arguments.set[-1] == f"{causes.FACTOR}=3" and len(arguments.set) > 1
         is_refused("absent", "--like", "mine", "--like-topic", "absent")
         is_refused('no profile "other"', "--like", "other")

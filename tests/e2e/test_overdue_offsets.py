@@ -21,18 +21,12 @@ SETTINGS = ["craft.http.listener=127.0.0.1:0", "offsets.topic.replication.factor
             "offsets.retention.check.interval.ms=300", "group.initial.rebalance.delay.ms=0"]
 
 
-def set_level(cluster: Cluster, level: int) -> None:
-    at(cluster, "feature", "upgrade" if level else "downgrade", f"craft.defaults.version={level}")
-    cluster.settle()
-
-
 def started(name: str, *settings: str, brokers: int = 1,
             partitions: int = 1) -> tuple[Cluster, str]:
     """With a topic of old records, which the last broker leads."""
     cluster = Cluster(name, controllers=1, brokers=brokers, overrides=[
         *SETTINGS, f"offsets.topic.num.partitions={partitions}", *settings])
     cluster.start()
-    set_level(cluster, 1)
     at(cluster, "topic", "create", "t", "--assignment", str(brokers))
     produce_all(cluster, "t", [{"value": b"x", "timestamp": 1000}] * RECORDS)
     return cluster, "t"
@@ -89,7 +83,8 @@ def an_offset_stays_while_it_is_within_its_log() -> None:
                  {"start", "end", "recent", "unknown"}, 30, "an expiry check")
     cluster.start("broker-2")
     wait_for(lambda: "unknown" not in groups(cluster), 30, "the log start to be known")
-    set_level(cluster, 0)
+    at(cluster, "feature", "downgrade", "craft.defaults.version=0")
+    cluster.settle()
     wait_for(lambda: groups(cluster) == {"recent"}, 30, "the rule of Apache Kafka")
 
 

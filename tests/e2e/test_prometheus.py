@@ -691,7 +691,7 @@ def clients_misbehave(cluster: Watched, watch: Prometheus) -> None:
 
 @scenario("CraftQueueFull")
 def a_queue_fills_with_failing_records(cluster: Watched, watch: Prometheus) -> None:
-    cluster.run("kafka-features", "upgrade", "--feature", "craft.defaults.version=1")
+    cluster.run("kafka-features", "upgrade", "--feature", "craft.defaults.version=2")
     queue = Queue(cluster.dial, new_topic(cluster, "jobs", replicas=1))
     for _ in range(20):
         queue.produce(1000, value=b"x")

@@ -242,7 +242,7 @@ def a_start_beyond_the_end_of_the_log_is_logged(cluster: Cluster) -> None:
 
 @case
 def aborted_and_deleted_records_are_passed_over(cluster: Cluster) -> None:
-    queue = queue_on(cluster, [1], share_isolation_level="read_committed")
+    queue = queue_on(cluster, [1])
     producer = producer_of(cluster, unique("txn"))
     for commit in True, False, True:
         write(producer, queue.topic, ["v"], commit)
@@ -342,8 +342,7 @@ def wait_for_cause(cluster: Cluster, queue: Queue, cause: str) -> None:
 def dead_letters_wait_for_their_topic(cluster: Cluster) -> None:
     target = unique("dlq.jobs")
     queue = queue_on(cluster, [1], share_delivery_count_limit=2,
-                     errors_deadletterqueue_topic_name=target,
-                     errors_deadletterqueue_copy_record_enable="true")
+                     errors_deadletterqueue_topic_name=target)
     queue.produce(1, b"v" * 5000, codec=GZIP)
     queue.produce(3)
     with queue.member() as ann:
@@ -375,8 +374,7 @@ def records_that_cannot_be_copied_get_letters_without_them(cluster: Cluster) -> 
     """Only the target's leader knows the limit, and a compacted topic needs keys."""
     target = unique("dlq.small")
     topic_on(cluster, target, [3], cleanup_policy="compact", **ENABLED)
-    queue = queue_on(cluster, [2], errors_deadletterqueue_topic_name=target,
-                     errors_deadletterqueue_copy_record_enable="true")
+    queue = queue_on(cluster, [2], errors_deadletterqueue_topic_name=target)
     queue.produce(1)
     queue.produce(1, b"v" * 50000, codec=GZIP)
     malformed = batch([int(time.time() * 1000)])
@@ -408,7 +406,7 @@ def a_dead_letter_topic_is_created_if_brokers_allow_it(cluster: Cluster) -> None
         queue.wait_for_start(1)
     finally:
         queue.alter(4, "", {"errors_deadletterqueue_auto_create_topics_enable": "false"})
-    assert [(m.key(), m.value()) for m in letters_in(cluster, target)] == [(None, None)]
+    assert [(m.key(), m.value()) for m in letters_in(cluster, target)] == [(b"key", b"value 0")]
 
 
 @case
@@ -455,11 +453,52 @@ def a_new_leader_goes_on(cluster: Cluster) -> None:
     assert {header(m, "offset") for m in letters_in(cluster, target)} == {"0"}
 
 
-# ---- retries ----
+# ---- the levels of the defaults ----
+
 def set_level(cluster: Cluster, level: int) -> None:
-    at(cluster, "feature", "upgrade" if level else "downgrade", f"craft.defaults.version={level}")
+    at(cluster, "feature", "upgrade" if level == 2 else "downgrade",
+       f"craft.defaults.version={level}")
     cluster.settle()
 
+
+@case
+def level_2_changes_only_the_groups_that_the_plan_names(cluster: Cluster) -> None:
+    set_level(cluster, 1)
+    letters = topic_on(cluster, unique("dlq.level"), [1], **ENABLED)
+    unset = queue_on(cluster, [1], errors_deadletterqueue_topic_name=letters)
+    chosen = queue_on(cluster, [1], errors_deadletterqueue_topic_name=letters,
+                      errors_deadletterqueue_copy_record_enable="false",
+                      share_isolation_level="read_uncommitted")
+    producer = producer_of(cluster, unique("txn"))
+
+    def rejected(queue: Queue, first: int) -> list[bytes | None]:
+        """Rejects an aborted and a committed record. Returns the values of their letters."""
+        for commit in False, True:
+            write(producer, queue.topic, ["v"], commit)
+        got: list[int] = []
+        with queue.member() as ann:
+            while first + 3 not in got:
+                got += [each for low, high, _ in ann.take() for each in range(low, high + 1)]
+            assert ann.acknowledge(*((each, each, GAP if each % 2 else REJECT)
+                                     for each in got)) == 0
+        queue.wait_for_start(first + 4)
+        return [m.value() for m in letters_in(cluster, letters)
+                if header(m, "group") == queue.group and int(header(m, "offset")) >= first]
+
+    for queue in unset, chosen:
+        queue.register()
+    assert rejected(unset, 0) == [None, None]
+    said = at(cluster, "upgrade", "plan")[1]
+    assert said.count(f"in these share groups (1): {unset.group}") == 2, said
+    follow(cluster.bootstrap, "features_kept_back", lambda: unset.stored_start() == 4)
+    cluster.settle()
+    assert "share groups" not in at(cluster, "upgrade", "plan")[1]
+    assert "read_committed" in at(cluster, "config", "get", "group", unset.group,
+                                  "share.isolation.level")[0]
+    assert rejected(unset, 4) == [b"v"] and rejected(chosen, 0) == [None, None]
+
+
+# ---- retries ----
 
 def release_five_times(queue: Queue, member: Member) -> None:
     queue.produce(1)
@@ -472,8 +511,8 @@ def release_five_times(queue: Queue, member: Member) -> None:
 def a_record_is_retried_only_without_a_limit_and_without_dead_letters(cluster: Cluster) -> None:
     letters = topic_on(cluster, unique("dlq.limit"), [1], **ENABLED)
     groups: list[tuple[int, dict[str, Any]]] = [
-        (0, {}), (1, {"share_delivery_count_limit": 5}),
-        (1, {"errors_deadletterqueue_topic_name": letters})]
+        (0, {}), (2, {"share_delivery_count_limit": 5}),
+        (2, {"errors_deadletterqueue_topic_name": letters})]
     for level, settings in groups:
         set_level(cluster, level)
         queue = queue_on(cluster, [1], 0, **settings)
@@ -492,7 +531,7 @@ def a_record_is_retried_only_without_a_limit_and_without_dead_letters(cluster: C
 @case
 def scattered_failures_do_not_stop_a_queue(cluster: Cluster) -> None:
     failing = 5000 if IS_FULL else 300
-    set_level(cluster, 1)
+    set_level(cluster, 2)
     queue = queue_on(cluster, [1, 2], share_partition_max_record_locks=2000 if IS_FULL else 100)
     for _ in range(failing // 25):
         queue.produce(100)
@@ -521,7 +560,7 @@ def scattered_failures_do_not_stop_a_queue(cluster: Cluster) -> None:
 
 @case
 def the_advice_for_retried_records_sets_them_aside(cluster: Cluster) -> None:
-    set_level(cluster, 1)
+    set_level(cluster, 2)
     queue, name = queue_on(cluster, [1]), unique("aside")
     with queue.member() as ann:
         release_five_times(queue, ann)
@@ -538,7 +577,7 @@ def the_advice_for_retried_records_sets_them_aside(cluster: Cluster) -> None:
 
 @case
 def a_queue_that_is_full_of_retried_records_fails_the_doctor(cluster: Cluster) -> None:
-    set_level(cluster, 1)
+    set_level(cluster, 2)
     queue = queue_on(cluster, [1])
     for _ in range(21):
         queue.produce(1000, value=b"x")

@@ -6,15 +6,21 @@ import subprocess
 from functools import partial
 from pathlib import Path
 
-from cli_lib import at, json_at
+from cli_lib import FAILED, at, json_at
 from lib import BIN, Cluster, create_topic, enter_own_network, main, wait_for
 from load import Load, without_a_failed_write
+from queues import Queue
 from released import contents, expected
 from released.builds import bin_of
 from released.cases import case_with_last_release
 from released.clusters import compare, stored
 
 DEFAULTS = "craft.defaults.version"
+
+
+def await_snapshots(cluster: Cluster) -> None:
+    wait_for(lambda: all(any(Path(cluster.dir, node).glob("*/*[1-9]*-*.checkpoint"))
+                         for node in cluster.nodes), 60, "snapshots for the older release")
 
 
 def lease_warning(cluster: Cluster) -> str:
@@ -90,11 +96,36 @@ def only_the_last_step_brings_the_defaults_to_a_cluster_of(commit: str) -> None:
     with without_a_failed_write(cluster, wide):
         at(cluster, "feature", "downgrade", f"{DEFAULTS}=0")
         assert in_effect() == [str(2**63 - 1), "1"]
-    wait_for(lambda: all(any(Path(cluster.dir, node).glob("*/*[1-9]*-*.checkpoint"))
-                         for node in cluster.nodes), 60, "snapshots for the older release")
+    await_snapshots(cluster)
     with Load(cluster) as load:
         for node in cluster.nodes[::-1]:
             load.fault(f"{node} goes back", partial(restart_from, cluster, node, bin_of(commit)))
+
+
+@case_with_last_release
+def a_queue_goes_through_an_upgrade_and_back_to(commit: str) -> None:
+    cluster = Cluster("queue", controllers=1, brokers=2, overrides=[
+        "offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1"])
+    cluster.options[cluster.options.index("--bin") + 1] = bin_of(commit)
+    cluster.start()
+    queue = Queue(lambda node: contents.connect(cluster, f"broker-{node}"),
+                  create_topic(cluster, "jobs", 1, 2))
+    queue.produce(4)
+    two_and_three = bytes([4, 4])
+    for node in cluster.nodes:
+        queue.register(StartOffset=1, Finished=two_and_three)
+        assert queue.stored_start() == 1
+        assert f"share groups (1): {queue.group}" in at(cluster, "upgrade", "plan")[1]
+        at(cluster, "feature", "upgrade", f"{DEFAULTS}=2", status=FAILED)
+        restart_from(cluster, node, BIN)
+    queue.register(StartOffset=1, Finished=two_and_three)
+    at(cluster, "feature", "upgrade", f"{DEFAULTS}=2")
+    at(cluster, "feature", "downgrade", f"{DEFAULTS}=1")
+    await_snapshots(cluster)
+    for node in cluster.nodes[::-1]:
+        restart_from(cluster, node, bin_of(commit))
+    queue.produce(1)
+    assert queue.finish_all_but(until=4) == [1, 4]
 
 
 @case_with_last_release

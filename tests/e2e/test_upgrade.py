@@ -163,14 +163,14 @@ def a_cluster_begins_at_the_levels_it_was_formatted_with(cluster):
     wait_for(lambda: levels() == {"metadata.version": 21, "group.version": 0,
                                   "transaction.version": 0, ELR: 0, "kraft.version": 1,
                                   SHARE: 0, STREAMS: 0, ENCODING: 1, REMOTE: 0, MIRROR: 0,
-                                  DEFAULTS: 1}, 20,
+                                  DEFAULTS: 2}, 20,
              "the levels of 3.9")
     status, _, err = cluster.craft("feature", "upgrade", "--latest",
                                    "--bootstrap-controller", alone.address)
     assert status == 0, err
     assert levels() == {"metadata.version": NEWEST, "group.version": 1,
                         "transaction.version": 2, ELR: 1, "kraft.version": 1,
-                        SHARE: 2, STREAMS: 1, ENCODING: 1, REMOTE: 0, MIRROR: 0, DEFAULTS: 1}
+                        SHARE: 2, STREAMS: 1, ENCODING: 1, REMOTE: 0, MIRROR: 0, DEFAULTS: 2}
 
 
 def kafka_features(*words):

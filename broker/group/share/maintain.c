@@ -1,6 +1,7 @@
 /* The work of a share group that no request asks for: forgetting deleted topics, finishing
  * deletions, initializing the state of subscribed partitions, and looking for lost state. */
 #include "broker/group/share/share.h"
+#include "metadata/image/image.h"
 
 enum { DEAD_RECHECK_MS = 1000, AUDIT_MS = 60 * 1000 };
 
@@ -14,6 +15,7 @@ static bool forget_deleted_topics(struct step *s, struct share_group *sg)
     size_t at = 0;
     for (struct share_group_topic *t; (t = map_next(&sg->topics, &at)) != NULL;) {
         if (group_topic_by_id(s->shard, t->id) == NULL) {
+            group_subscribed_note_deletion(&sg->subscribed, t->name);
             share_group_topic_remove(sg, t);
         } else {
             deleting = deleting || t->deleting;
@@ -26,9 +28,10 @@ static bool forget_deleted_topics(struct step *s, struct share_group *sg)
     return deleting;
 }
 
-/* A topic that is new to the group starts where share.auto.offset.reset says. A partition that was
- * added later starts at 0, or its first records would be skipped. So that a retry does not mistake
- * one for the other, a topic's partitions count as initialized only all together. */
+/* A partition that has appeared while members subscribed to its topic's name starts at 0, or its
+ * first records would be skipped. A new subscription starts where share.auto.offset.reset says. So
+ * that a retry does not mistake one for the other, a topic's partitions count as initialized only
+ * all together. */
 static void initialize(struct group_change outcome, const struct group_set *missing)
 {
     const struct share_group *sg = outcome.g->share;
@@ -37,12 +40,15 @@ static void initialize(struct group_change outcome, const struct group_set *miss
     size_t run = 0;
     for (size_t at = 0; at < missing->count; at += run) {
         run = group_set_run(missing, at);
-        bool known = group_set_has_topic(&sg->initialized, missing->at[at].topic);
+        const struct metadata_topic *topic =
+            group_topic_by_id(outcome.s->shard, missing->at[at].topic);
+        bool has_appeared = group_set_has_topic(&sg->initialized, topic->id) ||
+                            group_subscribed_precedes(&sg->subscribed, topic);
         for (size_t i = at; i < at + run; i++) {
             job->partitions[job->partitions_count++] =
                 (struct group_share_partition){.topic_id = missing->at[i].topic,
                                                .partition = (int32_t)missing->at[i].index,
-                                               .start_offset = known ? 0 : -1};
+                                               .start_offset = has_appeared ? 0 : -1};
         }
     }
     share_group_job_start(job, NULL);

@@ -5,6 +5,7 @@
 #include "cli/client/admin/features.h"
 #include "cli/client/admin/health.h"
 #include "base/grow.h"
+#include "cli/client/admin/queue_outlook.h"
 #include "cli/client/admin/quorum.h"
 #include "cli/frame/hints.h"
 #include "health/exposure.h"
@@ -248,6 +249,7 @@ void mixed_foresee(struct mixed *m)
         m->outlook.arena = &m->cli->arena;
         m->removes_minimum = m->has_elr && health_minimum_is_leftover(site.facts);
         health_outlook(&site, &m->outlook);
+        queue_outlook(m->cli, site.facts, &m->outlook);
         m->exposed =
             (struct health_report){.arena = &m->cli->arena, .connection = hints_connection(m->cli)};
         health_foresee_exposure(&site, &m->exposed);

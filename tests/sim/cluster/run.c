@@ -278,7 +278,7 @@ static enum err format(struct sim_world *world, struct buf *why)
         world->flushed &=
             m->kind != SIM_BROKER ||
             (settings_is_set(m->settings, flush) ? settings_long(m->settings, flush) == 1
-                                                 : sim_scenario_defaults(world->scenario) == 1);
+                                                 : sim_scenario_defaults(world->scenario) > 0);
     }
     return sim_orders_check(world, why);
 }

@@ -196,7 +196,7 @@ void sim_scenario_take_defaults(struct sim_scenario *s)
         sim_scenario_number(s, "min.insync.replicas", 0) > 0) {
         set_first(s, "all", "min.insync.replicas=2");
     }
-    s->features[s->feature_count++] = mem_strdup(METADATA_DEFAULTS_FEATURE "=1");
+    s->features[s->feature_count++] = mem_strdup(METADATA_DEFAULTS_FEATURE "=2");
 }
 
 int64_t sim_scenario_number(const struct sim_scenario *s, const char *name, int64_t otherwise)

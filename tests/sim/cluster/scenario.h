@@ -6,7 +6,7 @@
  *                                   are all controllers, for good (controller.quorum.voters)
  *     feature group.version=0       a level that the cluster begins with (craft format --feature)
  *     brokers 3                     broker-1 …, node ids from 1
- *     feature craft.defaults.version=1                the product's defaults; with =0 they can be
+ *     feature craft.defaults.version=2                the product's defaults; with =0 they can be
  *                                   raised. Without that line the nodes are as of a release before
  *                                   them, and their files set a minimum ISR of 2
  *     combined                      controller-N is broker-N, in one process

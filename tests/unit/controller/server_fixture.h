@@ -158,7 +158,7 @@ static inline int64_t register_broker(struct fixture *f, int32_t id)
         {slice_str("eligible.leader.replicas.version"), 0, 1},
         {slice_str("share.version"), 0, 2},
         {slice_str("streams.version"), 0, 1},
-        {slice_str("craft.defaults.version"), 0, 1},
+        {slice_str("craft.defaults.version"), 0, 2},
         {slice_str("transaction.version"), 0, 2}};
     struct wire_broker_registration_request_listeners listener = {slice_str("PLAINTEXT"),
                                                                   slice_str("127.0.0.1"), 9092, 0};

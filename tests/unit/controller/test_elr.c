@@ -236,9 +236,11 @@ END_TEST
 
 static int set_level(struct world *w, const char *feature, int16_t level)
 {
+    bool is_lower = level < metadata_feature_level(w->image, slice_str(feature));
     struct wire_update_features_request_feature_updates one = {.feature = slice_str(feature),
                                                                .max_version_level = level,
-                                                               .upgrade_type = level > 0 ? 1 : 2};
+                                                               .upgrade_type =
+                                                                   level > 0 && !is_lower ? 1 : 2};
     struct wire_update_features_request request = {.feature_updates = &one,
                                                    .feature_updates_count = 1};
     struct decision *out = world_begin(w);
@@ -542,6 +544,10 @@ START_TEST(the_default_minimum_follows_the_replicas_and_the_level)
     world_fence(&w, 2);
     ck_assert_str_eq(world_show(&w, t, 0), "1/0/2 isr=1 elr=2 last=");
     ck_assert_str_eq(world_show(&w, two, 0), "1/0/1 isr=1");
+    for (int16_t level = 1; level <= 2; level++) { /* these have the same minimum */
+        ck_assert_int_eq(set_level(&w, METADATA_DEFAULTS_FEATURE, level), 0);
+        ck_assert_uint_eq(partition_of(w.image, t, 0)->elr_count, 1);
+    }
     ck_assert_int_eq(set_level(&w, METADATA_DEFAULTS_FEATURE, 0), 0);
     ck_assert_uint_eq(partition_of(w.image, t, 0)->elr_count, 0); /* broker 1 commits alone */
     ck_assert(slice_is_null(metadata_config_get(w.image, METADATA_CONFIG_BROKER, slice_str(""),

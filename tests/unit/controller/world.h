@@ -24,7 +24,7 @@
             {slice_str("streams.version"), 0, 1}, {slice_str("craft.remote.version"), 0, 2}, \
             {slice_str("eligible.leader.replicas.version"), 0, 1}, \
             {slice_str("craft.mirror.version"), 0, 1}, \
-            {slice_str("craft.defaults.version"), 0, 1}, \
+            {slice_str("craft.defaults.version"), 0, 2}, \
         { \
             slice_str("kraft.version"), 0, 1 \
         } \
