@@ -10,6 +10,7 @@
 #include "daemon/settings/settings_load.h"
 #include "cli/dev/state.h"
 #include "health/exposure.h"
+#include "metadata/settings/lines.h"
 #include "metadata/metadata.h"
 #include "metadata/settings/settings.h"
 #include "net/net.h"
@@ -106,7 +107,7 @@ static enum err take_shape(struct dev_cluster *c, struct buf *why)
 
 static enum err set(struct node *n, const char *name, const char *value, struct buf *why)
 {
-    return settings_set(n->settings, slice_str(name), slice_str(value), HEALTH_DEV_ORIGIN, why);
+    return settings_set(n->settings, slice_str(name), slice_str(value), "craft dev", why);
 }
 
 /* DIR/objects, unless the overrides name a store or turn tiered storage off. */
@@ -150,12 +151,11 @@ static enum err set_all(struct node *n, int port, struct buf *why)
         {"offsets.topic.replication.factor", arena_printf(&arena, "%d", replicas)},
         {"transaction.state.log.replication.factor", arena_printf(&arena, "%d", replicas)},
         {"transaction.state.log.min.isr", replicas > 1 ? "2" : "1"},
-        {"log.flush.interval.messages", "9223372036854775807"}, /* tests need no journal */
         {"group.initial.rebalance.delay.ms", "0"},
         {"craft.disk.reserve.bytes", "1048576"},
         {"remote.log.storage.system.enable", "true"},
     };
-    enum err e = ERR_NONE;
+    enum err e = settings_set_line(n->settings, &health_dev_flush, why); /* tests need no journal */
     for (size_t i = 0; i < ARRAY_LEN(rows) && e == ERR_NONE; i++) {
         e = set(n, rows[i].name, rows[i].value, why);
     }

@@ -4,6 +4,7 @@
 #include "health/exposure.h"
 #include "health/private.h"
 #include "metadata/defaults.h"
+#include "metadata/settings/lines.h"
 #include "metadata/settings/rows.h"
 
 #define FLUSH "log.flush.interval.messages"
@@ -41,11 +42,14 @@ struct node {
     bool elects; /* its unclean.leader.election.enable counts */
 };
 
+const struct settings_line health_dev_flush = {
+    .name = FLUSH, .value = "9223372036854775807", .origin = "craft dev", .line = 1};
+
 bool health_is_dev(const struct settings *given)
 {
     struct buf origin = {0};
     settings_put_origin(given, FLUSH, &origin);
-    bool is_dev = slice_eq_str(buf_slice(&origin), HEALTH_DEV_ORIGIN ": ");
+    bool is_dev = slice_eq_str(buf_slice(&origin), "craft dev:1: ");
     buf_fini(&origin);
     return is_dev;
 }
@@ -202,6 +206,29 @@ static bool has_topic(const struct health_site *site, const char *name)
     return site->facts->source == NULL; /* it may exist */
 }
 
+/* A copy of ZooKeeper has no registrations, so its replicas stand in for them. It counts no more
+ * of those than matter. */
+static size_t count_brokers(const struct metadata_image *image)
+{
+    if (metadata_broker_count(image) > 0) {
+        return metadata_broker_count(image);
+    }
+    int32_t ids[HEALTH_SAFE_REPLICAS] = {0};
+    size_t count = 0;
+    struct metadata_iter it = metadata_topics(image);
+    for (const struct metadata_topic *topic; (topic = metadata_topic_next(&it)) != NULL;) {
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            struct metadata_ids replicas = metadata_replicas(metadata_partition(topic, i));
+            for (size_t k = 0; k < replicas.count && count < HEALTH_SAFE_REPLICAS; k++) {
+                if (!metadata_ids_contain((struct metadata_ids){ids, count}, replicas.items[k])) {
+                    ids[count++] = replicas.items[k];
+                }
+            }
+        }
+    }
+    return count;
+}
+
 struct health_basis health_basis_of(const struct health_site *site, struct arena *arena)
 {
     struct reading r = {.site = site, .arena = arena};
@@ -212,7 +239,7 @@ struct health_basis health_basis_of(const struct health_site *site, struct arena
     if (facts == NULL) {
         const struct metadata_image *image = site->view->image;
         r.basis = (struct health_basis){
-            .broker_count = metadata_broker_count(image),
+            .broker_count = count_brokers(image),
             .has_defaults = metadata_has_safe_defaults(image),
             .has_elr = metadata_feature_level(image, slice_str(METADATA_ELR_FEATURE)) > 0,
             .is_dev = health_is_dev(site->view->settings)};

@@ -6,7 +6,7 @@
 
 enum {
     NAMES_MAX = 5,
-    LINES_MAX = 12,
+    NODES_MAX = 8,
     SOURCES = SETTINGS_SOURCE_DEFAULT + 1,
 };
 
@@ -145,24 +145,53 @@ static const struct health_line *find_line(const struct health_basis *basis,
     return NULL;
 }
 
+static bool is_same_line(const struct health_line *a, const struct health_line *b)
+{
+    return a->source == b->source && strcmp(a->name, b->name) == 0 &&
+           strcmp(a->value, b->value) == 0;
+}
+
+/* Appends the line with the nodes that have it, unless an earlier node has it. */
+static void put_line(const struct health_basis *basis, size_t index, struct buf *out)
+{
+    const struct health_line *line = &basis->lines[index];
+    size_t count = 0;
+    for (size_t i = 0; i < basis->line_count; i++) {
+        const struct health_line *same = &basis->lines[i];
+        if (!is_same_line(line, same)) {
+            continue;
+        }
+        if (i < index) {
+            return;
+        }
+        if (count == 0) {
+            buf_printf(out, "%s%s=%s on", out->len == 0 ? "" : "; ", line->name, line->value);
+        }
+        if (count++ == NODES_MAX) {
+            buf_put_str(out, ", …");
+            return;
+        }
+        buf_printf(out, "%s %s %" PRId32, count == 1 ? "" : ",",
+                   same->is_controller ? "controller" : "broker", same->node);
+    }
+}
+
 static const char *advice_of(const struct summary *s, enum health_cause cause)
 {
     struct buf text = {0};
-    size_t count = 0;
     for (size_t i = 0; s->basis.has_defaults && i < s->basis.line_count; i++) {
-        const struct health_line *line = &s->basis.lines[i];
-        if (line->cause == cause && line->source == SETTINGS_SOURCE_STATIC && count++ < LINES_MAX) {
-            buf_printf(&text, "%s%s=%s on %s %" PRId32, count == 1 ? "" : ", ", line->name,
-                       line->value, line->is_controller ? "controller" : "broker", line->node);
+        if (s->basis.lines[i].cause == cause &&
+            s->basis.lines[i].source == SETTINGS_SOURCE_STATIC) {
+            put_line(&s->basis, i, &text);
         }
     }
     struct slice lines = arena_take(s->report->arena, &text);
     bool can_delete = cause != HEALTH_ONE_DISK || s->basis.broker_count >= HEALTH_SAFE_REPLICAS;
-    return count == 0 ? "the guarantees do not cover that"
-                      : arena_printf(s->report->arena,
-                                     "%s in the nodes' files, and restart those nodes: %.*s%s",
-                                     can_delete ? "delete these lines" : "set these to 2",
-                                     SLICE_ARG(lines), count > LINES_MAX ? ", …" : "");
+    return lines.len == 0 ? "the guarantees do not cover that"
+                          : arena_printf(s->report->arena,
+                                         "%s in the nodes' files, and restart those nodes: %.*s",
+                                         can_delete ? "delete these lines" : "set these to 2",
+                                         SLICE_ARG(lines));
 }
 
 static void advise_second_replica(const struct summary *s, struct slice topic)

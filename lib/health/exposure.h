@@ -13,12 +13,14 @@
 
 struct metadata_topic;
 struct settings;
+struct settings_line;
 
 enum { HEALTH_SAFE_REPLICAS = 3 };
 
-/* The origin of the settings that `craft dev` gives its nodes. They count as chosen. */
-#define HEALTH_DEV_ORIGIN "craft dev"
+/* The line with which `craft dev` makes its nodes unsynced. It counts as a choice. */
+extern const struct settings_line health_dev_flush;
 
+/* Do the settings have that line? */
 bool health_is_dev(const struct settings *given);
 
 struct health_cause_names {

@@ -15,12 +15,15 @@ enum { VERSION_DOCUMENTATION = 3 };
 /* In one request. A group need not exist, so nothing that is stored bounds such a response. */
 enum { GROUPS_MAX = 10000 };
 
+/* So few keys are compared, not hashed: a survey names three for each of all topics. */
+enum { FEW_KEYS = 4 };
+
 struct describing {
     const struct settings_view *view;
     const struct wire_describe_configs_request *request;
     int16_t version;
     const struct wire_describe_configs_request_resources *resource;
-    struct map keys; /* those that the request names */
+    struct map keys; /* those that the request names, unless they are few */
     int groups;      /* in the request, up to this resource */
     enum settings_scope scope;
     bool of_all; /* the dynamic default of all brokers */
@@ -34,7 +37,13 @@ static bool is_wanted(const struct describing *d, struct slice name)
                                                        slice_str(""), name))) {
         return false; /* only what is set there is there */
     }
-    return d->resource->configuration_keys_count <= 0 || map_get(&d->keys, name) != NULL;
+    int32_t count = d->resource->configuration_keys_count;
+    for (int32_t i = 0; count <= FEW_KEYS && i < count; i++) {
+        if (slice_eq(d->resource->configuration_keys[i], name)) {
+            return true;
+        }
+    }
+    return count <= 0 || (count > FEW_KEYS && map_get(&d->keys, name) != NULL);
 }
 
 /* Tools take a throttle that is listed for one that is set, as Apache Kafka lists no other. */
@@ -331,7 +340,8 @@ void metadata_describe_configs(const struct settings_view *view,
                                .result = &out->results[i]};
         d.result->resource_type = d.resource->resource_type;
         d.result->resource_name = d.resource->resource_name;
-        for (int k = 0; k < d.resource->configuration_keys_count; k++) {
+        int32_t keys = d.resource->configuration_keys_count;
+        for (int k = 0; keys > FEW_KEYS && k < keys; k++) {
             map_put(&d.keys, d.resource->configuration_keys[k], &d);
         }
         d.result->error_code = err_wire(describe(&d));

@@ -115,6 +115,22 @@ def topics_and_lag_are_seen_and_names_stay_text(cluster: Cluster) -> None:
 
 
 @case
+def a_topic_that_can_lose_records_is_marked_and_counted(cluster: Cluster) -> None:
+    topic = new_topic(cluster, "unsynced", flush_messages=1000)
+    mark = "a power cut (unsynced by the topic's setting; chosen)"
+    with Browser(place(cluster, "broker-1")) as browser:
+        browser.open("/", "Can lose records")
+        wait_for(lambda: re.search(r"Can lose records\s+1 topic", browser.text()), 60, "the count")
+        browser.open("/topics", topic)
+        assert [row[-1] for row in browser.rows("Topics") if row[0] == topic] == [mark]
+        browser.click(topic)
+        browser.wait_for_text(f"It can lose acknowledged records with {mark}.")
+        browser.wait_for_text("flush.messages")
+        browser.press("Edit flush.messages")
+        browser.wait_for_text("With any value but 1, a power cut can lose acknowledged records.")
+
+
+@case
 def a_dead_broker_is_seen(cluster: Cluster) -> None:
     topic = new_topic(cluster, "lacks", 2)
     cluster.kill("broker-3")

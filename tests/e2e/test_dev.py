@@ -59,6 +59,17 @@ class Dev:
 
 
 @case
+def doctor_does_not_warn_of_its_unsynced_topics() -> None:
+    with Dev("--brokers", "3") as dev:
+        dev.write("t", ["one"])
+        rows = json.loads(subprocess.check_output(
+            [BIN + "/craft", "doctor", "-b", dev.bootstrap, "--format", "json"]))
+    [row] = [row for row in rows if "can lose" in row["finding"]]
+    assert (row["target"], row["result"]) == ("a power cut", "ok"), row
+    assert not [row for row in rows if row["kind"] == "controller_differs"], rows
+
+
+@case
 def one_process_serves_and_leaves_nothing():
     with Dev() as dev:
         assert dev.told["pid"] == dev.process.pid, dev.told

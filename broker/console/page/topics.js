@@ -63,12 +63,12 @@ export function topics(_path, cluster) {
     { title: "Topic", value: (t) => t.name,
       show: (t) => t.readOnly ? [topicLink(t.name), " ", readOnlyBadge(t.readOnly)] : topicLink(t.name) },
     { title: "Health", value: (t) => t.health[0], show: (t) => badge(...t.health.slice(1)) },
-    { title: "Can lose records with", value: (t) => t.exposure ?? "", show: (t) => t.exposure && h("span.exposure", {}, t.exposure) },
     { title: "Partitions", numeric: true, value: (t) => t.partitions.length },
     { title: "Replicas", numeric: true, value: (t) => t.partitions[0]?.replicas.length },
     { title: "Size", numeric: true, value: (t) => t.bytes, format: bytes },
     { title: "In", numeric: true, value: (t) => t.rate?.bytesIn, format: perSecond },
-    { title: "Out", numeric: true, value: (t) => t.rate?.bytesOut, format: perSecond }] });
+    { title: "Out", numeric: true, value: (t) => t.rate?.bytesOut, format: perSecond },
+    { title: "Can lose records with", value: (t) => t.exposure ?? "", show: (t) => t.exposure && h("span.exposure", {}, t.exposure) }] });
   let all = [];
   let sizes = { ms: 0 };
   const show = () => list.update(all.filter((t) => internal.checked || !t.internal));
