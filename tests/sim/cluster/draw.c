@@ -212,6 +212,7 @@ static void draw_seed(struct sim_scenario *s, uint64_t seed, bool always_syncs)
         return;
     }
     s->may_lose = true;
+    d.imitates = true;
     d.end_ms = WARM_UP_MS + some(&d, 5, 60) * S_MS;
     d.flushed = chance(&d, seed < MOSTLY_SYNCED_FIRST ? 35 : 65) || always_syncs;
     draw_cluster(&d);

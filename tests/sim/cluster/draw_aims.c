@@ -104,7 +104,7 @@ static void load_coordinators(struct draw *d, enum sim_state state)
     sim_scenario_set(d->s, "brokers", "log.roll.ms=%" PRId64, between(d, 700, 2000));
     sim_scenario_set(d->s, "brokers", "offsets.topic.num.partitions=1");
     sim_scenario_set(d->s, "brokers", "transaction.state.log.num.partitions=1");
-    AT(d, 1200, "load client-2 txn topic=a every=50ms..300ms offsets=50");
+    AT(d, 1200, "load client-2 txn topic=a every=50ms..300ms offsets=50%s", library(d));
     AT(d, 2000, "load client-1 group topic=a group=g every=50ms..200ms");
     if (state == SIM_STATE_TRIM) { /* only share coordinators trim */
         draw_queue(d);

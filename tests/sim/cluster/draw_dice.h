@@ -16,6 +16,7 @@ struct draw {
     int64_t now_ms; /* of the fault that is being drawn */
     int64_t end_ms; /* of all faults */
     bool flushed;   /* brokers sync every append */
+    bool imitates;  /* producers have the habits of client libraries */
 };
 
 static inline int64_t between(struct draw *d, int64_t low, int64_t high)
@@ -50,6 +51,12 @@ static inline void at(struct draw *d, int64_t after_ms, const char *text)
         snprintf(text_, sizeof text_, __VA_ARGS__); \
         at(d, after_ms, text_); \
     } while (0)
+
+/* The last option of a producer's load. */
+static inline const char *library(const struct draw *d)
+{
+    return d->imitates ? " library=any" : "";
+}
 
 struct name {
     char text[NAME_LEN];

@@ -24,8 +24,8 @@ static void produce(struct draw *d, int client, const char *topic, const char *m
     struct name pause = every(d, 10, 200);
     int64_t batch = some(d, 1, 20);
     int64_t size = some(d, 12, 2000);
-    AT(d, 1000, "load client-%d produce topic=%s %s batch=%" PRId64 " size=%" PRId64 "%s%s", client,
-       topic, pause.text, batch, size, chance(d, 20) ? " codec=any" : "", more);
+    AT(d, 1000, "load client-%d produce topic=%s %s batch=%" PRId64 " size=%" PRId64 "%s%s%s",
+       client, topic, pause.text, batch, size, chance(d, 20) ? " codec=any" : "", more, library(d));
 }
 
 /* A topic's own codec makes the leader compress again. */
@@ -112,7 +112,8 @@ void draw_transactions(struct draw *d)
     }
     for (int i = 1; i <= 2; i++) {
         const char *open = chance(d, 50) ? " open=1ms..500ms" : "";
-        AT(d, 1200, "load client-%d txn topic=t %s%s%s", i, every(d, 5, 200).text, open, more);
+        AT(d, 1200, "load client-%d txn topic=t %s%s%s%s", i, every(d, 5, 200).text, open, more,
+           library(d));
     }
     AT(d, 1500, "load client-1 consume topic=t rack=rack-2");
     if (far || chance(d, 30)) {
@@ -176,7 +177,8 @@ void draw_compaction(struct draw *d)
              some(d, 300, 3000));
     make_topic(d, "k", 3, settings);
     if (chance(d, 40)) {
-        AT(d, 1200, "load client-2 txn topic=k open=1ms..500ms %s", every(d, 20, 400).text);
+        AT(d, 1200, "load client-2 txn topic=k open=1ms..500ms %s%s", every(d, 20, 400).text,
+           library(d));
     }
     if (chance(d, 65)) {
         produce(d, 1, "k", "");
@@ -185,7 +187,7 @@ void draw_compaction(struct draw *d)
         sim_scenario_set(s, "brokers", "producer.id.expiration.check.interval.ms=%" PRId64,
                          some(d, 200, 2000));
         for (int i = 0; i < 6; i++) {
-            AT(d, 1000, "load client-2 produce topic=k every=10ms..4s batch=1");
+            AT(d, 1000, "load client-2 produce topic=k every=10ms..4s batch=1%s", library(d));
         }
     }
     AT(d, between(d, 1500, 20000), "load client-2 consume topic=k rack=rack-3");

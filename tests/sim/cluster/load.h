@@ -8,8 +8,9 @@
  *              it exists, and deletes it at that time
  *     grow     topic=NAME partitions=N      adds partitions until it has so many
  *     produce  topic=NAME [every=TIMES] [batch=N] [size=N] [large=N] [codec=NAME|any]
- *              [timestamps=0] [last=1]   idempotent, acks=all, 5 requests in flight; with keys
- *              in a compacted topic. large: one record a batch, of up to N bytes; last: one
+ *              [timestamps=0] [last=1] [library=NAME]   idempotent, acks=all, 5 requests in flight;
+ *              with keys in a compacted topic. library: see library.h.
+ *              large: one record a batch, of up to N bytes; last: one
  *              batch to each partition. With until=MS it ends at that time
  *     acks1    topic=NAME [every=TIMES] [until=MS]    acks=1, not idempotent, without retries
  *     probe    topic=NAME    writes to and reads from the true leader of each partition, and tries
@@ -24,10 +25,11 @@
  *              [letters=dlq.NAME] [copies=1], and sets the group's settings. Create the topic with
  *              after=GROUP, so that no broker knows it before them
  *     txn      topic=NAME [every=TIMES] [open=TIMES] [protocol=1|2] [late=PERCENT] [id=NAME]
- *              [offsets=PERCENT] [within=TIME]   transactions over some partitions. open: from
- *              the last write to the end; late: an EndTxn comes again; id: shared with other
- *              loads, which fence each other; offsets: of a group; within: the time that a
- *              Produce may take unless its broker or coordinator is paused
+ *              [offsets=PERCENT] [within=TIME] [library=NAME] [delayed=PERCENT]   transactions
+ *              over some partitions. open: from the last write to the end; late: an EndTxn of
+ *              protocol 2 comes again; id: shared with other loads, which fence each other;
+ *              offsets: of a group; within: the time that a Produce may take unless its broker
+ *              or coordinator is paused; delayed: a library's requests that arrive late
  *     logdirs  [topic=NAME] [every=TIMES]   replicas move between the log directories of a broker:
  *              any one, or all of that topic at once
  *     admin    prefix=NAME [every=TIMES]       topics come, grow, change their settings and go

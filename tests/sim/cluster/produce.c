@@ -5,7 +5,7 @@
  * from the first, with the sequence numbers that they have: the broker knows those it has. */
 #include "tests/sim/cluster/check/ledger.h"
 #include "tests/sim/cluster/check/progress.h"
-#include "tests/sim/cluster/load.h"
+#include "tests/sim/cluster/library.h"
 
 #include "base/list.h"
 #include "base/mem.h"
@@ -21,6 +21,8 @@ enum {
     LARGE_HALVINGS = 4,
     VERSION_MIN = 7,
     VERSION_BY_ID = 13,
+    BATCH_EPOCH_AT = 51,
+    BATCH_SEQUENCE_AT = 53,
 };
 
 struct batch {
@@ -55,12 +57,15 @@ struct partition {
     int64_t last_value;  /* that was sent in this epoch; −1: none */
     int64_t acked_value; /* the last one of the batches that are done with; −1: none */
     bool rewound;        /* the leader may have stored an old batch again, and go on from there */
+    bool timed_out;      /* a batch since the last drain has, perhaps before it was sent */
     bool abandoned;      /* an attempt of this epoch got no response, and may still arrive */
     struct net_timer retry;
 };
 
 struct producer {
     struct sim_worker worker;
+    struct sim_library *library;
+    bool renumbers; /* it sends nothing until all batches in flight have come back */
     const char *topic;
     int16_t version;
     struct uuid topic_id;
@@ -80,6 +85,7 @@ static void start(struct sim_worker *w)
     struct producer *p = (struct producer *)w;
     p->topic = sim_load_str(w->load, "topic", "a");
     p->version = (int16_t)prng_range(&w->client->prng, VERSION_MIN, VERSION_BY_ID);
+    p->library = sim_library_new(w);
     p->producer_id = -1;
     p->last = sim_load_int(w->load, "last", 0) == 1;
     net_timer_set(&w->timer, sim_load_draw_ms(w, "every", "20ms..200ms"));
@@ -137,6 +143,7 @@ static void fini(struct sim_worker *w)
         net_timer_stop(&p->partitions[i].retry);
         drop_batches(&p->partitions[i]);
     }
+    sim_library_free(p->library);
 }
 
 static bool is_idle(const struct sim_worker *w)
@@ -271,6 +278,20 @@ static bool is_first(const struct batch *b)
     return b->partition->batches.next == &b->link;
 }
 
+/* The producer reports the batches before this one as delivered, without offsets. */
+static void ack_implicitly(struct batch *b)
+{
+    struct partition *p = b->partition;
+    while (!is_first(b)) {
+        struct batch *first = LIST_ENTRY(p->batches.next, struct batch, link);
+        ASSERT(first->call == NULL);
+        for (int32_t i = 0; i < first->count; i++) {
+            sim_ledger_settle(ledger_of(p), first->first_value + i, SIM_FATE_ACKED);
+        }
+        free_batch(first);
+    }
+}
+
 static void batch_acked(struct batch *b, int64_t base_offset)
 {
     struct partition *p = b->partition;
@@ -282,6 +303,9 @@ static void batch_acked(struct batch *b, int64_t base_offset)
     }
     p->rewound =
         b->failed && (p->rewound || sim_ledger_may_be_forgotten(ledger_of(p), b->first_value));
+    if (sim_library_has(p->producer->library, SIM_HABIT_ACKS_IMPLICITLY)) {
+        ack_implicitly(b);
+    }
     if (b->overtakes && !is_first(b)) {
         LIST_ENTRY(p->batches.next, struct batch, link)->overtaken = true;
     }
@@ -330,12 +354,49 @@ static void bump_epoch(struct partition *p)
     p->abandoned = false;
 }
 
+static void renumber_batch(struct batch *b)
+{
+    struct partition *p = b->partition;
+    b->sequence = p->next_sequence;
+    p->next_sequence += b->count;
+    b->bytes.data[BATCH_EPOCH_AT] = (uint8_t)(p->epoch >> 8);
+    b->bytes.data[BATCH_EPOCH_AT + 1] = (uint8_t)p->epoch;
+    buf_patch_i32(&b->bytes, BATCH_SEQUENCE_AT, b->sequence);
+    wire_batch_stamp_producer(b->bytes.data, p->producer->producer_id); /* for the CRC */
+}
+
+/* A batch that is stored but not acknowledged is now stored again, which fails the run. */
+static void renumber_when_drained(struct producer *producer)
+{
+    for (int i = 0; i < producer->partition_count; i++) {
+        if (producer->partitions[i].in_flight > 0) {
+            return;
+        }
+    }
+    producer->renumbers = false;
+    sim_tally(producer->worker.client->world->report, "load producers renumbered", 1);
+    for (int i = 0; i < producer->partition_count; i++) {
+        struct partition *p = &producer->partitions[i];
+        p->epoch++;
+        p->next_sequence = 0;
+        LIST_EACH(at, &p->batches)
+        {
+            renumber_batch(LIST_ENTRY(at, struct batch, link));
+        }
+        net_timer_set(&p->retry, BACKOFF_MS);
+    }
+}
+
 static void batch_refused(struct batch *b, enum err e)
 {
     struct partition *p = b->partition;
     bool out_of_order = e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
     if (err_class(e) == ERR_CLASS_RETRY || (out_of_order && (!is_first(b) || b->overtakes))) {
         b->failed = true;
+        /* X-NEW-EPOCH: no broker can hide the gap that a batch leaves if it times out unsent. */
+        p->timed_out |= e == ERR_TIMED_OUT;
+        p->producer->renumbers |= out_of_order && !p->timed_out &&
+                                  sim_library_has(p->producer->library, SIM_HABIT_RENUMBERS);
         for (int32_t i = 0; i < b->count; i++) {
             sim_ledger_retried(ledger_of(p), b->first_value + i);
         }
@@ -377,6 +438,7 @@ static void on_produced(void *arg, enum err e, const void *response, struct net_
     }
     if (p->in_flight == 0 && p->draining) {
         p->draining = false;
+        p->timed_out = false;
         net_timer_set(&p->retry, BACKOFF_MS);
     } else {
         send_more(p);
@@ -413,8 +475,9 @@ static void send_batch(struct partition *p, struct batch *b, const struct sim_le
     log_debug(&producer->worker.client->machine->log, "produce", "sent",
               "partition=%s-%d sequence=%d count=%d to=%d", producer->topic, p->index, b->sequence,
               b->count, leader->id);
-    b->call = sim_client_ask(leader->net, &(struct sim_ask){WIRE_API_PRODUCE, producer->version,
-                                                            &request, on_produced, b});
+    b->call = sim_library_ask(
+        producer->library, leader->id, leader->net,
+        &(struct sim_ask){WIRE_API_PRODUCE, producer->version, &request, on_produced, b});
 }
 
 static void send_more(struct partition *p)
@@ -422,6 +485,10 @@ static void send_more(struct partition *p)
     struct sim_leader leader;
     if (is_left_alone(p)) {
         drop_batches(p);
+    }
+    if (p->producer->renumbers) {
+        renumber_when_drained(p->producer);
+        net_timer_set(&p->retry, BACKOFF_MS);
     }
     if (p->draining || net_timer_is_set(&p->retry) || p->queued == 0) {
         return;
@@ -432,11 +499,15 @@ static void send_more(struct partition *p)
     }
     /* The broker knows the last five batches: behind the first that may have to be sent again,
      * there are never more, acknowledged ones included. */
-    int64_t first = LIST_ENTRY(p->batches.next, struct batch, link)->number;
+    const struct batch *first = LIST_ENTRY(p->batches.next, struct batch, link);
+    if (p->in_flight > 0 && first->sent_to != leader.id &&
+        sim_library_has(p->producer->library, SIM_HABIT_DRAINS)) {
+        return;
+    }
     LIST_EACH(at, &p->batches)
     {
         struct batch *b = LIST_ENTRY(at, struct batch, link);
-        if (b->number >= first + IN_FLIGHT_MAX) {
+        if (b->number >= first->number + IN_FLIGHT_MAX) {
             return;
         }
         if (!is_first(b)) {
@@ -478,8 +549,8 @@ static void tick(void *arg)
     net_timer_set(&p->worker.timer, sim_load_draw_ms(&p->worker, "every", "20ms..200ms"));
 }
 
-static const char *const options[] = {"topic", "every",      "batch", "size",  "large",
-                                      "codec", "timestamps", "last",  "until", NULL};
+static const char *const options[] = {"topic",      "every", "batch", "size",    "large", "codec",
+                                      "timestamps", "last",  "until", "library", NULL};
 
 const struct sim_load_kind sim_load_produce = {
     .name = "produce",

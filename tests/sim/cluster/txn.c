@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "broker/group/group.h"
 
-enum { INIT_VERSION = 4, ADD_VERSION = 3, CHECK_OFFSETS_EVERY = 4 };
+enum { INIT_VERSION = 4, ADD_VERSION = 3, CHECK_OFFSETS_EVERY = 4, DELAYED_PERCENT = 4 };
 
 /* The versions of the two protocols. */
 static const struct {
@@ -45,8 +45,9 @@ static void begin_epoch(struct txn_client *t, int64_t producer_id, int16_t epoch
 {
     t->producer_id = producer_id;
     t->epoch = epoch;
-    t->unanswered = false;
+    t->needs_epoch = false;
     memset(t->sequences, 0, sizeof t->sequences);
+    memset(t->is_reused, 0, sizeof t->is_reused);
 }
 
 static void on_init(void *arg, enum err e, const void *response, struct net_response *raw)
@@ -203,16 +204,35 @@ static void check_time(const struct txn_client *t)
     }
 }
 
-static void note_stored(struct txn_client *t, int32_t partition, int64_t offset)
+static void note_in_log(struct txn_client *t, int32_t partition, int64_t offset, bool is_seen)
 {
-    for (int i = 0; i < t->write_count; i++) {
-        if (t->writes[i].partition == partition && !t->writes[i].stored) {
-            t->writes[i].stored = true;
-            t->sequences[partition]++;
-            sim_ledger_stored(txn_world(t)->ledger, t->writes[i].record.value, offset);
-            return;
+    for (struct txn_write *w = t->writes; w < t->writes + t->write_count; w++) {
+        if (w->partition == partition && w->is_in_request) {
+            w->is_in_log = true;
+            sim_ledger_stored(txn_world(t)->ledger, w->record.value, offset);
+            w->stored = is_seen;
+            t->sequences[partition] += is_seen;
+            t->is_reused[partition] &= !is_seen;
         }
     }
+}
+
+/* Does the producer miss that a part of this response is a success? */
+static bool misses_successes(const struct txn_client *t, const struct wire_produce_response *r)
+{
+    for (int32_t i = 0; i < r->responses[0].partition_responses_count; i++) {
+        if (r->responses[0].partition_responses[i].error_code != 0) {
+            return sim_library_has(t->library, SIM_HABIT_REBUILDS_REQUESTS);
+        }
+    }
+    return false;
+}
+
+/* G-TXN-ERROR: a leader may refuse a sequence that an aborted transaction has used, but only if the
+ * library recovers from that. */
+static bool may_refuse_reuse(const struct txn_client *t, int32_t partition)
+{
+    return t->is_reused[partition] && sim_library_has(t->library, SIM_HABIT_RAISES_EPOCH);
 }
 
 /* X-FORGOTTEN-PRODUCER: in protocol 2 a replica refuses a transaction whose beginning it lacks. The
@@ -237,23 +257,29 @@ static void on_written(void *arg, enum err e, const void *response, struct net_r
     struct txn_client *t = arg;
     const struct wire_produce_response *r = response;
     int32_t count = e == ERR_NONE ? r->responses[0].partition_responses_count : 0;
-    bool is_forgotten = false;
+    bool is_lost = e == ERR_NONE && sim_library_loses_response(t->library, t->leader);
+    bool is_seen = e == ERR_NONE && !is_lost && !misses_successes(t, r);
+    bool starts_over = false;
     check_time(t);
+    for (int i = 0; i < t->write_count; i++) {
+        t->writes[i].unanswered |= t->writes[i].is_in_request && e != ERR_NONE;
+    }
     for (int32_t i = 0; i < count; i++) {
         const struct wire_produce_response_responses_partition_responses *p =
             &r->responses[0].partition_responses[i];
         if (p->error_code == 0) {
-            note_stored(t, p->index, p->base_offset);
+            note_in_log(t, p->index, p->base_offset, is_seen);
         } else if (e == ERR_NONE || err_class(e) == ERR_CLASS_RETRY) {
             e = (enum err)p->error_code;
-            is_forgotten =
-                e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER && may_have_lost_beginning(t, p->index);
+            starts_over =
+                (e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER && may_have_lost_beginning(t, p->index)) ||
+                (e == ERR_UNKNOWN_PRODUCER_ID && may_refuse_reuse(t, p->index));
         }
     }
-    if (is_forgotten) {
+    if (starts_over) {
         t->worker.call = NULL;
         txn_go_on(t, TXN_INIT, TXN_PAUSE_MS);
-    } else if (txn_is_good(t, e)) {
+    } else if (txn_is_good(t, is_lost && e == ERR_NONE ? ERR_CLOSED : e)) {
         txn_go_on(t, TXN_WRITE, 0);
     }
 }
@@ -281,8 +307,14 @@ static void write_to(struct txn_client *t, const struct sim_leader *leader)
     for (int i = 0; i < t->write_count; i++) {
         struct txn_write *w = &t->writes[i];
         struct sim_leader its;
-        if (is_due(t, i) && sim_client_leader(t->worker.client, t->topic, w->partition, &its) &&
-            its.id == leader->id) {
+        w->is_in_request = is_due(t, i) &&
+                           sim_client_leader(t->worker.client, t->topic, w->partition, &its) &&
+                           its.id == leader->id;
+        if (w->is_in_request) {
+            if (sim_library_has(t->library, SIM_HABIT_REBUILDS_REQUESTS)) {
+                w->record.timestamp = net_wall_ms(t->worker.client->loop);
+            }
+            w->may_be_in_log = true;
             w->leader_epoch = its.epoch;
             data[topic.partition_data_count++] =
                 (struct wire_produce_request_topic_data_partition_data){w->partition,
@@ -298,9 +330,9 @@ static void write_to(struct txn_client *t, const struct sim_leader *leader)
     request.topic_data_count = 1;
     t->leader = leader->id;
     t->sent_us = sim_now_us(txn_world(t));
-    t->worker.call =
-        sim_client_ask(leader->net, &(struct sim_ask){WIRE_API_PRODUCE, versions[t->v2].produce,
-                                                      &request, on_written, t});
+    t->worker.call = sim_library_ask(
+        t->library, leader->id, leader->net,
+        &(struct sim_ask){WIRE_API_PRODUCE, versions[t->v2].produce, &request, on_written, t});
     for (int i = 0; i < t->write_count; i++) {
         buf_fini(&batches[i]);
     }
@@ -374,11 +406,10 @@ static void on_ended(void *arg, enum err e, const void *response, struct net_res
     }
     bool checks = t->has_offsets &&
                   (world->quiet || prng_chance(&t->worker.client->prng, 1, CHECK_OFFSETS_EVERY));
-    /* X-TXN-V1: only a new epoch keeps a delayed request away from the next transaction. */
     txn_go_on(t,
-              t->unanswered ? TXN_INIT
-              : checks      ? TXN_FETCH_OFFSETS
-                            : TXN_REST,
+              t->needs_epoch ? TXN_INIT
+              : checks       ? TXN_FETCH_OFFSETS
+                             : TXN_REST,
               sim_load_draw_ms(&t->worker, "every", "20ms..500ms"));
 }
 
@@ -448,7 +479,10 @@ static void start(struct sim_worker *w)
     }
     t->history = w->load->memory;
     t->topic = sim_load_str(w->load, "topic", "a");
-    t->v2 = sim_load_int(w->load, "protocol", prng_range(&w->client->prng, 1, 2)) == 2;
+    t->library = sim_library_new(w);
+    sim_library_delay(t->library, sim_load_int(w->load, "delayed", DELAYED_PERCENT));
+    t->v2 = sim_load_int(w->load, "protocol", prng_range(&w->client->prng, 1, 2)) == 2 &&
+            !sim_library_has(t->library, SIM_HABIT_PROTOCOL_1);
     t->id =
         sim_load_str(w->load, "id", arena_printf(&txn_world(t)->arena, "txn-%d", w->load->number));
     t->coordinators[TXN_OF_GROUP] = -1;
@@ -486,6 +520,7 @@ static void fini(struct sim_worker *w)
     if (t->late_call != NULL) {
         net_call_cancel(t->late_call);
     }
+    sim_library_free(t->library);
 }
 
 static void check(const struct sim_load *load, const struct metadata_image *image)
@@ -506,8 +541,8 @@ static void check(const struct sim_load *load, const struct metadata_image *imag
     }
 }
 
-static const char *const options[] = {"topic", "every",  "protocol", "late", "offsets",
-                                      "id",    "within", "open",     NULL};
+static const char *const options[] = {"topic",  "every", "protocol", "late",    "offsets", "id",
+                                      "within", "open",  "library",  "delayed", NULL};
 
 const struct sim_load_kind sim_load_txn = {
     .name = "txn",

@@ -4,7 +4,7 @@
 #define TESTS_SIM_CLUSTER_TXN_H
 
 #include "tests/sim/cluster/check/ledger.h"
-#include "tests/sim/cluster/load.h"
+#include "tests/sim/cluster/library.h"
 
 enum { TXN_WRITES_MAX = 4, TXN_PARTITIONS_MAX = 16, TXN_PAUSE_MS = 100, TXN_TIMEOUT_MS = 8000 };
 
@@ -46,11 +46,16 @@ struct txn_write {
     int32_t partition;
     int32_t leader_epoch; /* as the client knew it when it last sent the record */
     bool stored;
+    bool is_in_request; /* of the last Produce */
+    bool may_be_in_log; /* it was sent */
+    bool is_in_log;     /* a leader has acknowledged it, even if the producer has missed that */
+    bool unanswered;    /* an attempt may still arrive */
 };
 
 struct txn_client {
     struct sim_worker worker;
     struct txn_history *history;
+    struct sim_library *library;
     const char *topic;
     const char *id; /* of its group too */
     bool v2;
@@ -61,9 +66,10 @@ struct txn_client {
     int64_t producer_id;
     int16_t epoch;
     int64_t inited_us;
-    bool unanswered; /* a request of this epoch may still arrive */
-    bool blocked;    /* the last response was CONCURRENT_TRANSACTIONS */
+    bool needs_epoch; /* a request that may still arrive could harm the next transaction */
+    bool blocked;     /* the last response was CONCURRENT_TRANSACTIONS */
     int32_t sequences[TXN_PARTITIONS_MAX];
+    bool is_reused[TXN_PARTITIONS_MAX]; /* a batch of an aborted transaction had that sequence */
     enum sim_phase committed_in;
 
     /* The transaction that is open. */

@@ -1,7 +1,7 @@
 /* Requests of a transactional producer: coordinators, retries, and the errors that it may get. */
 #include "tests/sim/cluster/txn.h"
 
-enum { FIND_VERSION = 3 };
+enum { FIND_VERSION = 3, ABORT_PERCENT = 40 };
 
 struct sim_world *txn_world(const struct txn_client *t)
 {
@@ -32,7 +32,7 @@ bool txn_ask(struct txn_client *t, enum txn_coordinator to, const struct sim_ask
         t->coordinators[to] < 0 ? NULL : sim_client_node(c, t->coordinators[to]);
     if (node != NULL) {
         t->sent_us = sim_now_us(c->world);
-        t->worker.call = sim_client_ask(node, ask);
+        t->worker.call = sim_library_ask(t->library, t->coordinators[to], node, ask);
         return true;
     }
     struct wire_find_coordinator_request request;
@@ -107,6 +107,50 @@ static bool may_be_fenced(const struct txn_client *t)
              sim_readings_in(world, idle).age_ms >= world->producer_expiration_ms));
 }
 
+/* X-TXN-V1: a broker cannot recognize every late request of a library that it does not know. So the
+ * cautious producer begins a new epoch after any request without a response, and KafkaJS after a
+ * TxnOffsetCommit. */
+static bool is_unprotected(const struct txn_client *t)
+{
+    return !sim_library_has(t->library, SIM_HABIT_KEEPS_EPOCH) ||
+           (sim_library_has(t->library, SIM_HABIT_ENDS_ONCE) && t->step == TXN_COMMIT_OFFSETS);
+}
+
+static bool draw_abort(struct txn_client *t)
+{
+    enum sim_habit habit =
+        t->step == TXN_WRITE ? SIM_HABIT_REUSES_SEQUENCES : SIM_HABIT_ABORTS_ANYWHERE;
+    return t->step > TXN_REST && t->step < TXN_END && sim_library_has(t->library, habit) &&
+           !txn_world(t)->quiet && prng_chance(&t->worker.client->prng, ABORT_PERCENT, 100);
+}
+
+/* The application aborts without a flush. The producer keeps its epoch and its sequences. */
+static void give_up(struct txn_client *t)
+{
+    for (int i = 0; i < t->write_count; i++) {
+        const struct txn_write *w = &t->writes[i];
+        t->is_reused[w->partition] |= w->may_be_in_log && !w->stored;
+        /* X-TXN-V1: if retries have new timestamps, a late batch that no leader has yet cannot be
+         * told from the next transaction's batch with its sequence. */
+        t->needs_epoch |= w->unanswered && !w->is_in_log &&
+                          sim_library_has(t->library, SIM_HABIT_REBUILDS_REQUESTS);
+    }
+    sim_tally(txn_world(t)->report, "load txn aborted in place of a retry", 1);
+    t->commit = false;
+    txn_go_on(t, TXN_END, 0);
+}
+
+static void handle_retriable(struct txn_client *t)
+{
+    if (draw_abort(t)) {
+        give_up(t);
+    } else if (t->step == TXN_END && sim_library_has(t->library, SIM_HABIT_ENDS_ONCE)) {
+        txn_go_on(t, TXN_INIT, TXN_PAUSE_MS);
+    } else {
+        txn_go_on(t, t->step, TXN_PAUSE_MS);
+    }
+}
+
 bool txn_is_good(struct txn_client *t, enum err e)
 {
     struct sim_world *world = txn_world(t);
@@ -122,9 +166,9 @@ bool txn_is_good(struct txn_client *t, enum err e)
     sim_client_refresh(t->worker.client);
     t->coordinators[TXN_OF_GROUP] = -1;
     t->coordinators[TXN_OF_TRANSACTION] = -1;
-    t->unanswered |= e == ERR_CLOSED || e == ERR_TIMED_OUT;
+    t->needs_epoch |= (e == ERR_CLOSED || e == ERR_TIMED_OUT) && is_unprotected(t);
     if (err_class(e) == ERR_CLASS_RETRY) {
-        txn_go_on(t, t->step, TXN_PAUSE_MS);
+        handle_retriable(t);
         return false;
     }
     /* X-UNCLEAN, X-ALL-LOSSY: a write may be refused if the one before it is lost.

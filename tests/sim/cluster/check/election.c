@@ -575,6 +575,9 @@ void check_election(struct sim_checks *checks, const struct metadata_image *befo
     } else if (awaits_damaged_leader(p, d->after)) {
         check_give_up(checks, p, CHECK_ABANDONED, "X-OPERATOR");
     }
+    if (check_is_forced(p, d)) { /* one request explains one election */
+        p->may_be_forced = false;
+    }
 }
 
 /* A former leader that was alone in its ISR acknowledges records until it learns of its successor.

@@ -300,6 +300,9 @@ enum sim_presence sim_ledger_presence(const struct sim_ledger *ledger, int64_t v
         return SIM_PRESENT;
     }
     bool deleted = v->offset >= 0 && v->offset < sim_check_deleted_to(p);
+    if (v->offset < 0 && v->fate == SIM_FATE_ACKED) { /* a later batch has acknowledged it */
+        deleted = v->not_before < sim_check_deleted_to(p) || sim_check_is_compacted(p);
+    }
     /* X-LOST-COORDINATOR. An outcome that a reader has seen is in the partition, and stays. */
     bool hidden = !v->seen && has_lost_outcome(ledger, v);
     return deleted || hidden || sim_check_need(p, v->offset) == CHECK_OBSOLETE ||
