@@ -35,10 +35,8 @@ struct batch {
     int64_t number;       /* of the batch, in its partition */
     struct buf bytes;     /* the same each time that it is sent */
     bool failed;          /* an attempt has */
-    bool followed;        /* a later batch was sent before this one was acknowledged */
     int32_t sent_to;      /* the broker of the last attempt */
     int32_t leader_epoch; /* of that broker, as the client knew it */
-    bool overtaken;       /* a later batch was acknowledged while this one was in flight */
     bool overtakes; /* that attempt was made while an earlier batch was in flight to another */
 };
 
@@ -306,9 +304,6 @@ static void batch_acked(struct batch *b, int64_t base_offset)
     if (sim_library_has(p->producer->library, SIM_HABIT_ACKS_IMPLICITLY)) {
         ack_implicitly(b);
     }
-    if (b->overtakes && !is_first(b)) {
-        LIST_ENTRY(p->batches.next, struct batch, link)->overtaken = true;
-    }
     if (is_first(b)) {
         p->acked_value = b->first_value + b->count - 1;
     }
@@ -320,15 +315,13 @@ static void batch_acked(struct batch *b, int64_t base_offset)
 }
 
 /* The first batch that is not acknowledged must be the next one for the leader (G-ORDER). It may
- * not be if it failed before or was overtaken, and the leader, which did not know the producer
- * (X-NEW-PRODUCER) or had forgotten it (X-FORGOTTEN-PRODUCER), took a later batch; or if
- * that leader has stored an abandoned attempt at an earlier batch again. */
+ * not be if the leader had forgotten the producer (X-FORGOTTEN-PRODUCER), and has stored a retry or
+ * an abandoned attempt of an earlier batch again. */
 static bool may_be_out_of_order(const struct batch *b)
 {
     const struct partition *p = b->partition;
-    bool unknown = p->acked_value < 0 || sim_ledger_may_be_forgotten(ledger_of(p), p->acked_value);
-    bool late_copy = p->abandoned && p->acked_value >= 0;
-    return p->rewound || (((b->failed && b->followed) || b->overtaken || late_copy) && unknown);
+    return p->rewound || (p->abandoned && p->acked_value >= 0 &&
+                          sim_ledger_may_be_forgotten(ledger_of(p), p->acked_value));
 }
 
 static bool may_follow_lost_batch(const struct batch *b)
@@ -509,9 +502,6 @@ static void send_more(struct partition *p)
         struct batch *b = LIST_ENTRY(at, struct batch, link);
         if (b->number >= first->number + IN_FLIGHT_MAX) {
             return;
-        }
-        if (!is_first(b)) {
-            LIST_ENTRY(at->prev, struct batch, link)->followed = true;
         }
         if (b->call == NULL) {
             send_batch(p, b, &leader);

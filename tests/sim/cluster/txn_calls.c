@@ -1,7 +1,7 @@
 /* Requests of a transactional producer: coordinators, retries, and the errors that it may get. */
 #include "tests/sim/cluster/txn.h"
 
-enum { FIND_VERSION = 3, ABORT_PERCENT = 40 };
+enum { FIND_VERSION = 3, ABORT_PERCENT = 40, LONGEST_RUN_MS = 3600000 };
 
 struct sim_world *txn_world(const struct txn_client *t)
 {
@@ -109,10 +109,12 @@ static bool may_be_fenced(const struct txn_client *t)
 
 /* X-TXN-V1: a broker cannot recognize every late request of a library that it does not know. So the
  * cautious producer begins a new epoch after any request without a response, and KafkaJS after a
- * TxnOffsetCommit. */
+ * TxnOffsetCommit. X-FORGOTTEN-PRODUCER: all do so if the request may outlast its producer. */
 static bool is_unprotected(const struct txn_client *t)
 {
+    bool reaches_a_log = t->step == TXN_WRITE || t->step == TXN_COMMIT_OFFSETS;
     return !sim_library_has(t->library, SIM_HABIT_KEEPS_EPOCH) ||
+           (reaches_a_log && txn_world(t)->producer_expiration_ms < LONGEST_RUN_MS) ||
            (sim_library_has(t->library, SIM_HABIT_ENDS_ONCE) && t->step == TXN_COMMIT_OFFSETS);
 }
 

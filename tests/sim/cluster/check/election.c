@@ -526,6 +526,11 @@ void check_note_reports(struct sim_checks *checks, const struct sim_machine *m)
     }
 }
 
+int64_t sim_check_new_epoch_us(const struct check_partition *p)
+{
+    return p->new_epoch_us;
+}
+
 void sim_check_note_forced(struct sim_checks *checks, struct uuid topic_id, int32_t index)
 {
     check_partition_find(checks, topic_id, index)->may_be_forced = true;
@@ -542,6 +547,9 @@ void check_election(struct sim_checks *checks, const struct metadata_image *befo
     }
     if (d->before == NULL) {
         return;
+    }
+    if (d->after->leader_epoch != d->before->leader_epoch) {
+        p->new_epoch_us = sim_now_us(checks->world);
     }
     /* X-UNCLEAN: a reassignment that drops the last replica in sync does not ask the others. */
     bool dropped = metadata_replicas(d->after).count < metadata_replicas(d->before).count;

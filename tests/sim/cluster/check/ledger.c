@@ -159,7 +159,7 @@ void sim_ledger_retried(struct sim_ledger *ledger, int64_t value)
 }
 
 /* Was the value deleted by then, or its producer idle for long enough if it wrote nothing after it?
- */
+ * The leader that has stored a batch remembers it after its deletion. */
 static bool may_be_forgotten_by(const struct sim_ledger *ledger, const struct value *v,
                                 int64_t by_us)
 {
@@ -168,7 +168,8 @@ static bool may_be_forgotten_by(const struct sim_ledger *ledger, const struct va
     struct sim_interval idle = sim_check_idle_since(p, v->sent_us);
     idle.stampers = v->clock;
     idle.to_us = by_us;
-    return (deleted_us != INT64_MAX && deleted_us <= by_us) ||
+    return (deleted_us != INT64_MAX && deleted_us <= by_us &&
+            sim_check_new_epoch_us(p) >= v->sent_us) ||
            sim_readings_in(ledger->world, idle).age_ms >= ledger->world->producer_expiration_ms;
 }
 

@@ -84,8 +84,8 @@ bool sim_ledger_view(const struct sim_ledger *ledger, int64_t value, struct sim_
 int64_t sim_ledger_value_at(const struct sim_ledger *ledger, int log, int64_t offset,
                             enum sim_fate *fate);
 
-/* X-FORGOTTEN-PRODUCER: may the partition have forgotten the value's batch, as it is deleted or its
- * producer has expired since? */
+/* X-FORGOTTEN-PRODUCER: may the partition have forgotten the value's batch, as it is deleted and
+ * the leader epoch has changed, or as its producer has expired since? */
 bool sim_ledger_may_be_forgotten(const struct sim_ledger *ledger, int64_t value);
 
 void sim_ledger_read(struct sim_ledger *ledger, int log, const struct wire_record *record);

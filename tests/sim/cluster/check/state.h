@@ -140,6 +140,7 @@ struct check_partition {
     enum check_standing standing;
     const struct sim_machine *last_leader; /* NULL: it never had one */
     int64_t leaderless_us;                 /* when it last lost its leader */
+    int64_t new_epoch_us;                  /* when it last got a new leader epoch */
     bool is_leaderless;
     bool may_be_forced;         /* an operator has asked for an unclean election */
     bool may_have_lost;         /* in an election, so that `log` may be too long */
