@@ -36,6 +36,7 @@ struct delayed {
     int16_t version;
     struct buf body;
     int64_t countdown; /* of the producer's requests; 0: it is sent */
+    bool counts_ends;  /* only EndTxn counts */
 };
 
 struct sim_library {
@@ -181,10 +182,11 @@ static void on_delivered(void *arg, enum err e, const void *response, struct net
 }
 
 /* A request is lost if its connection has ended. Only a proxy would repeat it on a new one. */
-static void deliver_due(struct sim_library *library)
+static void deliver_due(struct sim_library *library, int16_t next_api)
 {
     for (struct delayed *d = library->delayed; d < library->delayed + DELAYED_MAX; d++) {
-        if (d->countdown == 0 || --d->countdown > 0) {
+        if (d->countdown == 0 || (d->counts_ends && next_api != WIRE_API_END_TXN) ||
+            --d->countdown > 0) {
             continue;
         }
         if (!net_client_is_open(d->net)) {
@@ -214,11 +216,14 @@ static bool maybe_delay(struct sim_library *library, struct connection *c,
         return false;
     }
     struct prng *prng = &library->client->prng;
-    int64_t longest = (int64_t)1 << prng_below(prng, DELAY_DOUBLINGS);
+    /* Late offsets do harm only between the next transaction's own offsets and its end. */
+    bool counts_ends = ask->api == WIRE_API_TXN_OFFSET_COMMIT && prng_chance(prng, 2, 3);
+    int64_t longest = counts_ends ? 2 : (int64_t)1 << prng_below(prng, DELAY_DOUBLINGS);
     *d = (struct delayed){.net = c->net,
                           .api = ask->api,
                           .version = ask->version,
-                          .countdown = prng_range(prng, 1, longest)};
+                          .countdown = prng_range(prng, 1, longest),
+                          .counts_ends = counts_ends};
     enum err e = wire_encode(wire_request(ask->api), ask->version, ask->request, &d->body);
     ASSERT(e == ERR_NONE);
     /* The next connection opens at once, so that its first request can be a late one too. */
@@ -232,7 +237,9 @@ bool sim_library_loses_response(struct sim_library *library, int32_t broker)
     if (library == NULL || !draw_fault(library)) {
         return false;
     }
-    net_client_disconnect(connection_to(library, broker)->net);
+    struct connection *c = connection_to(library, broker);
+    net_client_disconnect(c->net);
+    connect_with_name(library, c);
     return true;
 }
 
@@ -243,7 +250,7 @@ struct net_call *sim_library_ask(struct sim_library *library, int32_t broker,
         return sim_client_ask(shared, ask);
     }
     struct connection *c = connection_to(library, broker);
-    deliver_due(library);
+    deliver_due(library, ask->api);
     /* X-UNKNOWN: a late InitProducerId would only fence its own producer. */
     if (ask->api != WIRE_API_INIT_PRODUCER_ID && maybe_delay(library, c, ask)) {
         return sim_client_ask(library->nowhere, ask);

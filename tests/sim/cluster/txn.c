@@ -404,8 +404,8 @@ static void on_ended(void *arg, enum err e, const void *response, struct net_res
     if (t->v2) {
         begin_epoch(t, r->producer_id, r->producer_epoch);
     }
-    bool checks = t->has_offsets &&
-                  (world->quiet || prng_chance(&t->worker.client->prng, 1, CHECK_OFFSETS_EVERY));
+    bool checks = t->has_offsets && (world->quiet || t->library != NULL ||
+                                     prng_chance(&t->worker.client->prng, 1, CHECK_OFFSETS_EVERY));
     txn_go_on(t,
               t->needs_epoch ? TXN_INIT
               : checks       ? TXN_FETCH_OFFSETS

@@ -50,9 +50,11 @@ void txn_add_offsets(struct txn_client *t)
 static void on_committed(void *arg, enum err e, const void *response, struct net_response *raw)
 {
     (void)raw;
+    struct txn_client *t = arg;
     const struct wire_txn_offset_commit_response *r = response;
-    if (txn_is_good(arg, e == ERR_NONE ? (enum err)r->topics[0].partitions[0].error_code : e)) {
-        txn_go_on(arg, TXN_END, 0);
+    if (txn_is_good(t, e == ERR_NONE ? (enum err)r->topics[0].partitions[0].error_code : e)) {
+        /* A library pauses, so that its late requests can meet a coordinator that has moved. */
+        txn_go_on(t, TXN_END, t->library == NULL ? 0 : sim_load_draw_ms(&t->worker, "open", "1ms"));
     }
 }
 
