@@ -41,6 +41,7 @@ class Clients:
         self.histories = [os.path.join(directory, f"{name}.edn") for name in self.names]
         self.logs = [os.path.join(directory, f"{name}.log") for name in self.names]
         self.programs: list[subprocess.Popen[bytes]] = []
+        self.environments: dict[str, dict[str, str]] = {}  # by name: more variables
         for name in self.names:
             network.add(name)
 
@@ -60,7 +61,7 @@ class Clients:
             with open(self.logs[i], "wb") as log:
                 self.programs.append(subprocess.Popen(
                     [*self.network.inside(name), *map(str, command)], stdin=subprocess.PIPE,
-                    stdout=log, stderr=log))
+                    stdout=log, stderr=log, env=os.environ | self.environments.get(name, {})))
 
     def warm_up(self, bootstrap: str, access: tuple[str, ...]) -> None:
         """Writes and reads other topics, until a JVM has loaded and compiled what that takes."""

@@ -1,11 +1,14 @@
-"""What the faults `admin` and `blackout` can be combined with. Their checks know nothing else."""
+"""What the faults that are not part of `all` can be combined with. The checks know nothing else."""
 import argparse
 from dataclasses import dataclass
 
+from nemesis import OF_CLIENTS
 from nemesis.blackout import BLACKOUT
 
 PROFILES = ("jepsen", "storm", "brief")
 BROKERS_MIN = 3
+# The checks of the others take a quick operation for one that was sent only once.
+WITH_RETRIES = ("append", "txn", "eos", "retention", "compact")
 
 
 @dataclass(frozen=True)
@@ -50,6 +53,12 @@ def conflict(arguments: argparse.Namespace, features: list[str]) -> str | None:
                 return f"--nemesis {name}: not with --{switch}"
         if arguments.brokers < BROKERS_MIN:
             return f"--nemesis {name} needs at least {BROKERS_MIN} brokers"
+    for name in sorted(OF_CLIENTS & set(arguments.nemesis)):
+        if others := [one for one in arguments.workload if one not in WITH_RETRIES]:
+            return f"--nemesis {name}: not with --workload {others[0]}, only " + \
+                ", ".join(WITH_RETRIES)
+    if {"move", "membership"} <= set(arguments.nemesis):
+        return "--nemesis move: not with membership, whose reassignments it would replace"
     if "blackout" in arguments.nemesis:
         known_kinds = blackout_kinds(arguments.workload, arguments.brokers)
         for kind in sorted({*arguments.kinds} - {*known_kinds}):

@@ -14,6 +14,7 @@ from watcher import CONTROLLER, Leader
 LOST = ("not-retained", "removed-early", "lost-write", "unseen", "undelivered")
 LOST_IF_READ = ("not-processed",)  # before the final reads, such an input may only be waiting
 DUPLICATED = ("duplicate", "processed-twice")
+ABORTED_READ = ("G1a",)
 RETRIED = ("Duplicates and reordering are no bug here: a producer without idempotence may store a "
            "retried record twice, and out of order (X-WEAK-ACKS). enable.idempotence=true with "
            "acks=all prevents both.")
@@ -65,10 +66,12 @@ def records(verdict: Verdict, tally: Tally) -> str:
     if check.check == "registers":
         outcome = {VALID: "linearizable", INVALID: "NOT linearizable", UNKNOWN: "not decided"}
         return f"{counts['acks']:,} writes and {counts['polls']:,} reads: {outcome[check.status]}."
+    aborted = most(verdict.findings, ABORTED_READ)
     return f"{written(verdict):,} records written, " + \
         (f"{lost(verdict):,} lost" if lost(verdict) or is_read(verdict) else
          "not all read back") + \
         f", {most(verdict.findings, DUPLICATED):,} duplicated" + \
+        f", {aborted:,} aborted but read" * bool(aborted) + \
         f", {tally.reordered:,} reordered" * bool(tally.reordered) + \
         ("." if tally.skipped is None else f", {tally.skipped:,} skipped by the group.")
 

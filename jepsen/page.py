@@ -84,6 +84,7 @@ class Summary:
     is_read: bool  # False: more may be lost, since the last reads did not finish
     duplicated: int
     skipped: int | None
+    aborted_read: int
     unexplained: int  # records, by any setting
     outage_s: float  # the longest of a partition
     reasons: list[str]  # sentences
@@ -327,7 +328,8 @@ def summarize(directory: str, run: Run, verdict: Verdict, marked: list[Incident]
         os.path.basename(directory), run.cluster, str(run.setup),
         headline.records(verdict, run.tally), headline.written(verdict), headline.lost(verdict),
         headline.is_read(verdict), headline.most(verdict.findings, headline.DUPLICATED),
-        run.tally.skipped, explanation.unexplained,
+        run.tally.skipped, headline.most(verdict.findings, headline.ABORTED_READ),
+        explanation.unexplained,
         max((span.length_s for span in progress.of_partitions), default=0),
         explanation.sentences(faults, run.setup) +
         [ELECTED] * any(one.value.get("elected") for one in faults) +

@@ -1,8 +1,11 @@
 """A producer that follows the protocol gets no fatal error (G-ORDER, G-TXN-ERROR).
 
-A client cannot see whether an exception applies once a request has had no response or a clock was
-wrong. So this checks the operations that no fault came near, of producers that have never had an
-error or a slow operation.
+librdkafka says which error has ended a producer. Under any fault, that may not be a wrong sequence
+number or state, unless the cluster may have lost or forgotten what the producer wrote.
+
+A client cannot see whether an exception allows another error of those kinds. These are checked in
+the operations that no fault came near, of producers that have never had an error or a slow
+operation.
 """
 import re
 from collections.abc import Iterable
@@ -11,6 +14,7 @@ from nemesis.fault import Fault
 
 OPERATION = re.compile(r":process (\d+),? :type :(\w+),? :f :(?:send|poll|txn)\b.* :time (\d+)")
 ERROR = re.compile(r':error (\[:[\w-]+|"[^":]*(?:: [\w.]+)?)')
+FATAL = re.compile(r":fatal \[:(out-of-order-sequence-number|invalid-txn-state) ")
 ON_PURPOSE = "given up on purpose"
 SENT_KEY = re.compile(r"\[:send (\d+) ")
 # As librdkafka and the Java client name them.
@@ -24,17 +28,16 @@ SLOW_S = 1  # below every timeout of the clients
 AFTERMATH_S = 10  # of a fault
 
 
-def is_forbidden(error: str, line: str, flags: list[str], had_faults: bool) -> bool:
-    if OUT_OF_ORDER.search(error):  # X-NEW-PRODUCER: the second batch may overtake the first
-        keys = SENT_KEY.findall(line)
-        return "--burst" not in flags or len(set(keys)) == len(keys)
+def is_forbidden(error: str, flags: list[str], had_faults: bool) -> bool:
     if FENCED.search(error):  # by a successor, or by its own delayed InitProducerId (X-UNKNOWN)
         return "--zombies" not in flags and not had_faults
-    return bool(INVALID_STATE.search(error))
+    return bool(OUT_OF_ORDER.search(error) or INVALID_STATE.search(error))
 
 
-def find(lines: Iterable[str], faults: list[Fault], flags: list[str]) -> tuple[int, list[str]]:
-    """How many operations were checked, and the forbidden errors. flags: of the clients."""
+def find(lines: Iterable[str], faults: list[Fault], flags: list[str],
+         forgetful_s: float) -> tuple[int, list[str]]:
+    """How many operations were checked, and the forbidden errors. flags: of the clients.
+    forgetful_s: from when on the cluster may have lost or forgotten what a producer wrote."""
     invoked_s: dict[str, float] = {}
     troubled: set[str] = set()
     checked, wrong = 0, []
@@ -49,12 +52,15 @@ def find(lines: Iterable[str], faults: list[Fault], flags: list[str]) -> tuple[i
         if time_s - invoked_s[process] >= SLOW_S:
             troubled.add(process)
         earlier = [fault for fault in faults if fault.from_s <= time_s]
-        if process not in troubled and \
-                all(fault.to_s + AFTERMATH_S < invoked_s[process] for fault in earlier):
-            checked += 1
-            if error and is_forbidden(error[1], line, flags, bool(earlier)):
-                name = error[1].lstrip('[:"')
-                wrong.append(f"process {process} got {name} at {time_s:.1f} s")
+        is_calm = process not in troubled and \
+            all(fault.to_s + AFTERMATH_S < invoked_s[process] for fault in earlier)
+        is_remembered = time_s < forgetful_s and "--patient" not in flags
+        checked += is_calm or is_remembered
+        if is_calm and error and is_forbidden(error[1], flags, bool(earlier)):
+            name = error[1].lstrip('[:"')
+            wrong.append(f"process {process} got {name} at {time_s:.1f} s")
+        elif is_remembered and (fatal := FATAL.search(line)):
+            wrong.append(f"process {process} got {fatal[1]} at {time_s:.1f} s, which was fatal")
         if error:
             troubled.add(process)
     return checked, wrong

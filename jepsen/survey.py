@@ -36,11 +36,12 @@ WORKLOADS = ("append", "txn")
 REFUSED = ("nemesis", "profile", "kinds", "time_limit", "replay", "controllers", "brokers", "draw",
            "if_possible", "bootstrap", "nodes", "migrate_from")
 OF_A_LOSS = ("INVALID retained", "INVALID kafka")  # findings that a row's counts replace
-COLUMNS = ("fault", "written", "lost", "duplicated", "skipped", "longest outage",
-           "what removes the loss")
+COLUMNS = ("fault", "written", "lost", "duplicated", "skipped", "aborted but read",
+           "longest outage", "what removes the loss")
 NOTE = ("Written: acknowledged to a producer, or read by a consumer. Lost: written, and missing at "
-        "the end. Skipped: in the log, but the consumer group has passed over it. An outage lasts "
-        "from a write to a partition until its next acknowledgement, with the clients' timeouts.")
+        "the end. Skipped: in the log, but the consumer group has passed over it. Aborted but read: "
+        "a read_committed consumer got a record of an aborted transaction. An outage lasts from a "
+        "write to a partition until its next acknowledgement, with the clients' timeouts.")
 Entry = dict[str, Any]  # of a schedule's file
 Test = Callable[[dict[str, Any], str], int]  # runs with these arguments changed, in that directory
 
@@ -70,6 +71,7 @@ class Row:
     name: str
     title: str
     faults: list[Entry]
+    has_transactions: bool = False  # whatever --workload says
     left_out: str = ""  # why
     results: list[str] = field(default_factory=list)  # directories, relative to the survey's
     statuses: list[int] = field(default_factory=list)
@@ -90,7 +92,7 @@ class Row:
 
     def cells(self) -> list[str]:
         if not self.summaries:
-            return [self.title, *"-----", f"left out: {self.left_out}" if self.left_out else
+            return [self.title, *"------", f"left out: {self.left_out}" if self.left_out else
                     "no result"]
         outage_s = max(one.outage_s for one in self.summaries)
         remedies = [causes.advice_text(self.advice)] * bool(self.advice) + \
@@ -99,7 +101,8 @@ class Row:
             ["INVALID: see below"] * self.has_failed_otherwise
         doubt = "" if all(one.is_read for one in self.summaries) else " or more"
         return [self.title, f"{self.total('written'):,}",
-                *(f"{self.total(name):,}{doubt}" for name in ("lost", "duplicated", "skipped")),
+                *(f"{self.total(name):,}{doubt}" 
+                  for name in ("lost", "duplicated", "skipped", "aborted_read")),
                 f"{outage_s:.1f} s" if outage_s else "none", "; ".join(remedies)]
 
 
@@ -118,7 +121,19 @@ def rows_of(shape: Shape) -> list[Row]:
             [fault("term", "the late broker", shape.session_s + 6, nodes=["broker-1"]),
              fault("kill", "all others", 2 * shape.session_s, shape.session_s + 3, others)]),
         Row("power", "all nodes lose power", [fault("power", "all", 3, after_s=shape.session_s)]),
-        Row("quorum", f"the quorum is lost for {hold_s} s", [fault("kill", "controllers", hold_s)])]
+        Row("quorum", f"the quorum is lost for {hold_s} s", [fault("kill", "controllers", hold_s)]),
+        Row("transactions", "transactions meet leader moves and late requests",
+            [fault("late", "reset", 2 * hold_s), fault("move", "all", hold_s, after_s=hold_s // 2)],
+            has_transactions=True)]
+
+
+def changes_of(row: Row, arguments: argparse.Namespace) -> dict[str, Any]:
+    """The arguments that a row's test has of its own. A late request does harm only if it arrives
+    during a transaction, so these come more often, and every second one is aborted."""
+    if not row.has_transactions:
+        return {}
+    return {"workload": ["txn"], "features": [*arguments.features, "aborts"],
+            "rate": arguments.rate * 4}
 
 
 NAMES = [row.name for row in rows_of(Shape(BROKERS, 0))]
@@ -189,7 +204,8 @@ def headline(rows: list[Row]) -> str:
     losing = sum(bool(row.total("lost")) for row in done)
     text = f"{lost:,} of {written:,} records were lost, in {losing} of {len(done)} schedules." \
         if lost else f"None of {written:,} records was lost, in {len(done)} schedules."
-    counts = {"Left out": sum(bool(row.left_out) for row in rows),
+    counts = {"Aborted but read": sum(row.total("aborted_read") for row in rows),
+              "Left out": sum(bool(row.left_out) for row in rows),
               "Undecided": sum(UNKNOWN in row.statuses for row in rows),
               "Failed otherwise": sum(row.has_failed_otherwise for row in rows)}
     return text + "".join(f" {what}: {count}." for what, count in counts.items() if count)
@@ -225,14 +241,14 @@ def html_row(row: Row) -> str:
                     f"{WORDS[status]}</a>"
                     for result, status in zip(row.results, row.statuses)
                     for has_page in [any(one.result == result for one in row.summaries)])
-    counts = "".join(f'<td class="n{" stalled" * (1 <= i <= 3 and text not in "0-")}">{text}'
+    counts = "".join(f'<td class="n{" stalled" * (1 <= i <= 4 and text not in "0-")}">{text}'
                      for i, text in enumerate(numbers))
     return f"<tr><td>{title}{counts}<td>{remedy}<td>{runs}</tr>"
 
 
 def write(base: str, rows: list[Row], copied: list[str]) -> None:
     title = escape(headline(rows))
-    titles = "".join(f"<th{' class=n' * (0 < i < 6)}>{name}" for i, name in enumerate(COLUMNS))
+    titles = "".join(f"<th{' class=n' * (0 < i < 7)}>{name}" for i, name in enumerate(COLUMNS))
     with open(os.path.join(base, "index.html"), "w", encoding="utf-8") as file:
         file.write("".join([
             f"<!doctype html><meta charset=utf-8><title>{title}</title>",
@@ -275,14 +291,15 @@ def run(arguments: argparse.Namespace, site: Site, base: str, test: Test) -> int
     shape = shape_of(client_settings.as_dict(arguments.set), "java" in arguments.features)
     rows = [row for row in rows_of(shape) if row.name in arguments.survey]
     for row in rows:
-        row.left_out = why_not(row, site)
+        is_weak = row.has_transactions and not client_settings.is_idempotent(arguments)
+        row.left_out = "they need acks=all and idempotence" if is_weak else why_not(row, site)
     turns = [(row, run) for run in range(arguments.test_count) for row in rows if not row.left_out]
     for number, (row, run) in enumerate(turns, 1):
         limit_s = max(fault["to_s"] for fault in row.faults) + shape.hold_s
         print(f"[{number}/{len(turns)}] {row.title}: {limit_s} s of load", flush=True)
         status = run_row(row, base, row.name + f"-{run + 1}" * (arguments.test_count > 1), test, {
             "time_limit": limit_s, "brokers": shape.brokers, "subscribe": True,
-            "seed": arguments.seed + number - 1})
+            "seed": arguments.seed + number - 1, **changes_of(row, arguments)})
         if status in failure.STOPPED:
             return status
         write(base, rows, copied)

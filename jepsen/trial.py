@@ -1,5 +1,6 @@
 """One test: a cluster, its clients, faults, and the verdict."""
 import contextlib
+import math
 import os
 import re
 import shlex
@@ -25,8 +26,10 @@ from features import RECORDS
 from history import Writer
 from isolate import must, scratch
 from lag import Missed
-from nemesis import FAMILIES, membership, preload, schedule_file, store
+from nemesis import FAMILIES, OF_CLIENTS, membership, preload, schedule_file, store
+from nemesis.connection import LATE, MUTE
 from nemesis.fault import Family, Fault, Scene
+from nemesis.move import MOVE
 from nemesis.process import FREEZE
 from nemesis.schedule import PROFILES, Drawn, Nemesis, Replayed, Swizzled, trouble
 from nemesis.shared import DNS
@@ -43,6 +46,7 @@ FIRST_PARTITION_S = 5
 FIRST_OPERATION_S = 10
 # Families and features.
 NEED_SHIM = {"clock", "disk", "power-roll", "partial", "shared", "slow-disks"}
+FORGETFUL = {"admin", "clock", "unclean", *causes.DESTROY}  # see forgetful_since_s()
 SLOW_DISK = {"read_delay_ms": 20, "write_kb_per_s": 4000}
 
 
@@ -145,7 +149,7 @@ def wait_until_well(driver: Driver, deadline_s: float) -> str | None:
 class Trial:
     """In local namespaces. The subclasses in sites/ run the cluster elsewhere."""
 
-    possible = FAMILIES | {WIPE.name: WIPE}
+    possible = FAMILIES | {family.name: family for family in (WIPE, LATE, MUTE, MOVE)}
     obeys_kinds = True  # False: it chooses among the kinds itself
 
     def __init__(self, options: Options) -> None:
@@ -162,6 +166,8 @@ class Trial:
         self.families = self.try_faults()
         self.driver = self.make_driver()
         self.clients = Clients(options.load, self.network, options.directory)
+        if OF_CLIENTS & {*options.nemesis}:
+            self.clients.environments = {name: preload.create(name) for name in self.clients.names}
         self.scheduled = self.read_schedule(options.replay) if options.replay else []
         self.replayed: Replayed | None = None
         self.setup = causes.Setup()
@@ -416,6 +422,15 @@ class Trial:
         has_served = self.verdict.has_passed("final reads") and self.verdict.has_passed("probes")
         return self.has_broken_client or (self.fault_may_last and not has_served)
 
+    def forgetful_since_s(self, faults: list[Fault]) -> float:
+        """From when on a partition or a coordinator may have lost or forgotten what a producer
+        wrote (X-ALL-LOSSY, X-UNCLEAN, X-LOST-COORDINATOR, X-FORGOTTEN-PRODUCER)."""
+        setup = self.setup
+        if self.workload.deletes or setup.min_isr < 2 or setup.allows_unclean or not setup.has_elr:
+            return 0
+        forgetful = FORGETFUL | (set() if setup.is_synced else causes.CUT_POWER)
+        return min((one.from_s for one in faults if one.family in forgetful), default=math.inf)
+
     def needs_operations(self, fault: Fault) -> bool:
         """A frozen client attempts nothing: that fault is tested by what follows it."""
         return fault.family != FREEZE.name
@@ -469,7 +484,8 @@ class Trial:
             self.has_partial_reads())
         judge.check_damage(self.verdict, history, nemesis.past, self.driver.nodes)
         if all(map(self.driver.is_craft, self.driver.nodes)):
-            judge.check_refusals(self.verdict, history, nemesis.past, options.load.flags)
+            judge.check_refusals(self.verdict, history, nemesis.past, options.load.flags,
+                                 self.forgetful_since_s(nemesis.past))
         met = self.discount_unmet(nemesis, history)
         self.check_faults(nemesis, watcher)
         judge.check_floors(self.verdict, options.floors.given(nemesis.struck()), Floors(

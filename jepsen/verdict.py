@@ -8,7 +8,7 @@ A check is INVALID if:
                        consumer skipped it, and neither retention nor compaction may have
                        removed it; a replica has removed what retention had to keep; a
                        consumer did not continue at the committed offset
-  refusals             a producer got a fatal error that no fault explains
+  refusals             a producer got a fatal error that no exception explains
   eos                  a record was not copied exactly once
   queue                the history breaks a guarantee for queues
   registers            the registers are not linearizable
@@ -305,13 +305,14 @@ def check_damage(verdict: Verdict, history: str, faults: list[Fault], nodes: lis
                     f"{len(seen)} batches failed their CRC, none from an intact replica")
 
 
-def check_refusals(verdict: Verdict, history: str, faults: list[Fault], flags: list[str]) -> None:
-    """flags: of the clients."""
+def check_refusals(verdict: Verdict, history: str, faults: list[Fault], flags: list[str],
+                   forgetful_s: float) -> None:
+    """The arguments are those of refusals.find()."""
     with open(history, encoding="utf-8") as file:
-        checked, wrong = refusals.find(file, faults, flags)
-    if checked:
+        checked, wrong = refusals.find(file, faults, flags, forgetful_s)
+    if checked or wrong:
         verdict.add("refusals", INVALID if wrong else VALID, "; ".join(wrong[:10]) or
-                    f"no fatal error in {checked} operations that no fault came near")
+                    f"no forbidden error in {checked} operations")
 
 
 def check_floors(verdict: Verdict, floors: Floors, found: Floors) -> None:

@@ -49,6 +49,7 @@ def loses_nothing(words: list[str], names: Iterable[str]) -> None:
     for row in rows.values():
         summary, = row["summaries"]
         assert summary["written"] and summary["lost"] == summary["skipped"] == 0, row
+        assert summary["aborted_read"] == 0, row
 
 
 def expect(options: str, losing: dict[str, set[str]], safe: str = "") -> None:

@@ -61,6 +61,13 @@ PARTITION_TESTS = [
     partition_test("dns", "--rate 40 --nemesis dns --workload txn --profile single "
                    "--time-limit 120", "--time-limit 8",
                    "Transactions survive faults of name resolution.", 19),
+    Step("jepsen-once", "tests/jepsen_once.py SEED",
+         "In 100,000 transactions of impatient librdkafka clients, under late requests, lost "
+         "responses, moves, kills and pauses, no committed record is missing and no aborted one is "
+         "visible.", small=Small(34), builds=READY, seeds=100, needs="root"),
+    partition_test("late", "--nemesis late,mute,move,kill --workload append,txn,eos --draw",
+                   "--workload append --nemesis late,mute",
+                   "Late requests and lost responses lose and duplicate nothing.", 21),
     admin_test("admin", "--nemesis admin --workload append,txn", "--workload append",
                "Admin operations under load lose nothing.", 30),
     admin_test("admin-kills", "--nemesis admin,kill,term --workload append,txn,compact,queue",

@@ -13,6 +13,7 @@ static bool step(struct process *process)
 const struct workload workload_append = {
     .name = "append",
     .help = "logs that are sent to and polled",
+    .impatient = true,
     .stand_ins = ACTIVE_KEYS,
     .prepare = queue_prepare,
     .open = queue_open,

@@ -53,8 +53,11 @@ static bool pass_on(struct process *process)
 static bool step(struct process *process)
 {
     struct queue *queue = process->clients;
-    if (prng_chance(&process->random, 1, 2)) {
+    if (queue->repeats ? !queue->steps[0].send : prng_chance(&process->random, 1, 2)) {
         return pass_on(process);
+    }
+    if (queue_draw_again(process)) {
+        return queue_operate(process);
     }
     queue->count = (int)prng_range(&process->random, 1, TXN_STEPS_MAX);
     for (int i = 0; i < queue->count; i++) {
@@ -104,6 +107,7 @@ const struct workload workload_eos = {
     .name = "eos",
     .help = "a group consumes and sends on, each value exactly once",
     .transactions = true,
+    .impatient = true,
     .stand_ins = ACTIVE_KEYS,
     .prepare = prepare,
     .open = open,

@@ -92,10 +92,10 @@ enum op_type error_outcome_sent(rd_kafka_resp_err_t err, rd_kafka_msg_status_t s
     return status == RD_KAFKA_MSG_STATUS_NOT_PERSISTED ? error_outcome(err) : OP_INFO;
 }
 
-void error_put(struct buf *out, rd_kafka_resp_err_t err, const char *text)
+static void put_field(struct buf *out, const char *field, rd_kafka_resp_err_t err, const char *text)
 {
     const char *name = rd_kafka_err2name(err);
-    buf_put_str(out, " :error [:");
+    buf_printf(out, " :%s [:", field);
     for (name += *name == '_'; *name != 0; name++) {
         buf_put_u8(out, *name == '_' ? '-' : (uint8_t)tolower((unsigned char)*name));
     }
@@ -107,4 +107,19 @@ void error_put(struct buf *out, rd_kafka_resp_err_t err, const char *text)
         buf_put_u8(out, (unsigned char)*text < ' ' ? ' ' : (uint8_t)*text);
     }
     buf_put_str(out, "\"]");
+}
+
+void error_put(struct buf *out, rd_kafka_resp_err_t err, const char *text)
+{
+    put_field(out, "error", err, text);
+}
+
+bool error_put_fatal(struct buf *out, rd_kafka_t *client)
+{
+    char why[256];
+    rd_kafka_resp_err_t err = rd_kafka_fatal_error(client, why, sizeof why);
+    if (err != ERR(NO_ERROR)) {
+        put_field(out, "fatal", err, why);
+    }
+    return err != ERR(NO_ERROR);
 }

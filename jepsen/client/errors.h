@@ -19,4 +19,7 @@ enum op_type error_outcome_sent(rd_kafka_resp_err_t err, rd_kafka_msg_status_t s
 /* Appends " :error [:name \"text\"]". */
 void error_put(struct buf *out, rd_kafka_resp_err_t err, const char *text);
 
+/* If an error has ended the client, appends it likewise as " :fatal […]" and returns true. */
+bool error_put_fatal(struct buf *out, rd_kafka_t *client);
+
 #endif

@@ -25,6 +25,7 @@ struct options {
     bool subscribe;
     bool idempotent;
     bool crash_clients;
+    bool patient;
     bool zombies;
     bool static_members;
     bool keyed;

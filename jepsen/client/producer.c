@@ -8,7 +8,7 @@
 #include "jepsen/client/keys.h"
 #include "jepsen/client/payload.h"
 
-enum { POLL_MS = 1000, END_TIMEOUT_MS = 10000, SEND_DEADLINE_MS = 7000 };
+enum { POLL_MS = 1000, END_TIMEOUT_MS = 10000, ABORT_ATTEMPT_MS = 1000, SEND_DEADLINE_MS = 7000 };
 
 static const struct setting settings[] = {
     {"acks", "all"},
@@ -72,6 +72,11 @@ rd_kafka_t *producer_new(const struct options *options, const char *transactiona
     return kafka_start(RD_KAFKA_PRODUCER, conf);
 }
 
+struct outcome outcome_given_up(enum op_type type, const char *why)
+{
+    return failed(type, RD_KAFKA_RESP_ERR__APPLICATION, why);
+}
+
 struct outcome outcome_of(rd_kafka_error_t *error, enum op_type type)
 {
     if (error == NULL) {
@@ -82,8 +87,11 @@ struct outcome outcome_of(rd_kafka_error_t *error, enum op_type type)
     return outcome;
 }
 
-static void enqueue(rd_kafka_t *producer, const struct options *options, struct send *send)
+void producer_enqueue(rd_kafka_t *producer, const struct options *options, struct send *send)
 {
+    send->offset = -1;
+    send->outcome = (struct outcome){.type = OP_OK};
+    send->reported = false;
     char topic[TOPIC_NAME_MAX];
     char row[24];
     struct buf payload = {0};
@@ -109,25 +117,34 @@ static void enqueue(rd_kafka_t *producer, const struct options *options, struct 
     buf_fini(&payload);
 }
 
+bool producer_await(rd_kafka_t *producer, const struct send *sends, int count, int64_t deadline_ns)
+{
+    for (int i = 0; i < count; i++) {
+        while (!sends[i].reported) {
+            int64_t left_ms = (deadline_ns - clock_ns()) / 1000000;
+            if (left_ms <= 0) {
+                return false;
+            }
+            rd_kafka_poll(producer, (int)min_i64(left_ms, POLL_MS));
+        }
+    }
+    return true;
+}
+
 struct outcome producer_send(rd_kafka_t *producer, const struct options *options,
                              struct send *sends, int count)
 {
     for (int i = 0; i < count; i++) {
-        sends[i].offset = -1;
-        sends[i].outcome = (struct outcome){.type = OP_OK};
-        sends[i].reported = false;
-        enqueue(producer, options, &sends[i]);
+        producer_enqueue(producer, options, &sends[i]);
+    }
+    for (int64_t wait_ms = SEND_DEADLINE_MS;
+         !producer_await(producer, sends, count, clock_ns() + wait_ms * 1000000);
+         wait_ms = POLL_MS) {
+        rd_kafka_purge(producer, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
     }
     struct outcome all = {.type = OP_OK};
     bool mixed = false;
-    int64_t deadline_ns = clock_ns() + SEND_DEADLINE_MS * (int64_t)1000000;
     for (int i = 0; i < count; i++) {
-        while (!sends[i].reported) {
-            if (clock_ns() > deadline_ns) {
-                rd_kafka_purge(producer, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
-            }
-            rd_kafka_poll(producer, POLL_MS);
-        }
         all = all.type == OP_OK ? sends[i].outcome : all;
         mixed = mixed || sends[i].outcome.type != sends[0].outcome.type;
     }
@@ -154,10 +171,21 @@ bool producer_init_transactions(rd_kafka_t *producer, int64_t deadline_ns)
 
 struct outcome producer_commit(rd_kafka_t *producer)
 {
-    return outcome_of(rd_kafka_commit_transaction(producer, END_TIMEOUT_MS), OP_INFO);
+    rd_kafka_error_t *error = rd_kafka_commit_transaction(producer, END_TIMEOUT_MS);
+    bool is_aborted =
+        error != NULL && rd_kafka_error_txn_requires_abort(error) && producer_abort(producer);
+    return outcome_of(error, is_aborted ? OP_FAIL : OP_INFO);
 }
 
+/* If a batch in flight fails, librdkafka's call waits until its timeout; the next one succeeds. */
 bool producer_abort(rd_kafka_t *producer)
 {
-    return outcome_of(rd_kafka_abort_transaction(producer, END_TIMEOUT_MS), OP_FAIL).type == OP_OK;
+    for (int ms = 0; ms < END_TIMEOUT_MS; ms += ABORT_ATTEMPT_MS) {
+        struct outcome outcome =
+            outcome_of(rd_kafka_abort_transaction(producer, ABORT_ATTEMPT_MS), OP_FAIL);
+        if (outcome.err != RD_KAFKA_RESP_ERR__TIMED_OUT) {
+            return outcome.type == OP_OK;
+        }
+    }
+    return false;
 }

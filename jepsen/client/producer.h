@@ -26,6 +26,12 @@ struct send {
     bool reported;
 };
 
+/* Does not wait. `send` must stay until it is reported, or the producer is destroyed. */
+void producer_enqueue(rd_kafka_t *producer, const struct options *options, struct send *send);
+
+/* Waits for their delivery reports. False: some have not come by `deadline_ns`. */
+bool producer_await(rd_kafka_t *producer, const struct send *sends, int count, int64_t deadline_ns);
+
 /* Sends them all at once and waits for their delivery reports. The outcome is OP_OK if all are
  * stored, OP_FAIL if none is, and else OP_INFO. */
 struct outcome producer_send(rd_kafka_t *producer, const struct options *options,
@@ -34,16 +40,17 @@ struct outcome producer_send(rd_kafka_t *producer, const struct options *options
 /* Prepares a producer for transactions, by `deadline_ns`. */
 bool producer_init_transactions(rd_kafka_t *producer, int64_t deadline_ns);
 
-/* The end of a transaction. A commit that does not succeed is open: the request may have arrived.
- * An abort that fails leaves a producer that is good for nothing. */
+/* A commit that does not succeed is open, since the request may have arrived. Only if the library
+ * demands an abort, and that succeeds, is the outcome OP_FAIL. */
 struct outcome producer_commit(rd_kafka_t *producer);
+
+/* Drops the records that have no delivery report yet. False: the producer must be replaced. */
 bool producer_abort(rd_kafka_t *producer);
 
 /* Outcomes of calls that return an error object, which this frees; NULL is OP_OK. */
 struct outcome outcome_of(rd_kafka_error_t *error, enum op_type type);
 
-/* A transaction whose end took so long may have been ended twice, and a second request that is
- * still on its way would end the next one (X-TXN-V1): its producer must not go on. */
-enum { PRODUCER_SLOW_MS = 1000 };
+/* The outcome of an operation that the client itself has ended. */
+struct outcome outcome_given_up(enum op_type type, const char *why);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "jepsen/client/admin.h"
+#include "jepsen/client/impatience.h"
 
 enum {
     OPEN_DEADLINE_MS = 30000,
@@ -71,6 +72,7 @@ void queue_open(struct process *process)
     long long thread = options->first_process + process->index;
     char instance[NAME_SIZE];
     process->clients = queue;
+    impatience_draw_habits(process);
     if (process->is_stand_in) {
         open_stand_in(process);
         return;
@@ -80,7 +82,10 @@ void queue_open(struct process *process)
     if (process->workload->transactions && !process->only_reads) {
         open_transactional(process, thread);
     } else {
-        queue->producer = producer_new(options, NULL);
+        struct options own = *options;
+        own.burst = queue->burst;
+        queue->producer = process->survivor != NULL ? process->survivor : producer_new(&own, NULL);
+        process->survivor = NULL;
     }
 }
 
@@ -90,7 +95,7 @@ void queue_close(struct process *process)
     if (!process->is_stand_in) {
         consumer_crash(&queue->consumer);
     }
-    if (!queue->is_abandoned) {
+    if (!queue->is_abandoned && process->survivor != queue->producer) {
         rd_kafka_destroy(queue->producer);
     }
     mem_free(queue);
@@ -140,7 +145,7 @@ static struct outcome send_steps(struct process *process, int *at)
     struct send sends[BURST_MAX];
     int count = 0;
     /* With a sync for each copy, the backlog would outlast the final time limit. */
-    int64_t burst = queue->copies && process->finishing ? BURST_MAX : options->burst;
+    int64_t burst = queue->copies && process->finishing ? BURST_MAX : queue->burst;
     for (; count < burst && *at < queue->count && steps[count].send; count++, ++*at) {
         sends[count] = (struct send){.key = steps[count].key, .value = steps[count].value};
     }
@@ -173,11 +178,18 @@ struct outcome queue_step_run(struct process *process, int *at)
 struct outcome queue_run(struct process *process)
 {
     struct queue *queue = process->clients;
+    if (queue->steps[0].send && impatience_closes(process) && impatience_may_crash(process)) {
+        return impatience_leave_sends(process);
+    }
     int at = 0;
     struct outcome outcome = queue_step_run(process, &at);
     ASSERT(at == queue->count); /* a poll, or a burst */
     if (outcome.type == OP_OK && process->program->options->subscribe) {
         return commit_offsets(&queue->consumer);
+    }
+    if (outcome.err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT && outcome.type == OP_INFO &&
+        impatience_applies(process)) {
+        process->survivor = queue->producer;
     }
     return outcome;
 }

@@ -15,6 +15,7 @@ enum {
 };
 
 #define QUEUE_GROUP "jepsen-group"
+#define ON_PURPOSE "given up on purpose" /* as jepsen/refusals.py knows it */
 
 /* [:send key value] or [:poll]. */
 struct queue_step {
@@ -37,6 +38,11 @@ struct queue {
     int64_t stays_ns; /* it keeps its subscription as long */
     struct queue_step steps[STEPS_MAX];
     int count;
+    int64_t burst;                /* an operation has up to so many records in flight */
+    struct send sends[STEPS_MAX]; /* of the steps whose reports nobody waits for (impatience.h) */
+    int enqueued;                 /* how many steps have an entry there */
+    bool repeats;                 /* the next operation has the steps of the last one */
+    int64_t closes_ns;            /* when the producer is closed with requests open */
     enum op_type ended; /* the last operation */
     char id[NAME_SIZE]; /* transactional */
     bool needs_init;    /* the first transaction has to prepare the producer */
@@ -59,7 +65,7 @@ bool queue_prepare(struct program *program);
 /* Does the steps, outside of a transaction. */
 struct outcome queue_run(struct process *process);
 
-/* Does the step at `*at` and moves that on. With --burst the sends behind a send go with it. */
+/* Does the step at `*at` and moves that on. In a burst the sends behind a send go with it. */
 struct outcome queue_step_run(struct process *process, int *at);
 
 /* Does them in a transaction. `end`: the clients must be replaced. */

@@ -146,7 +146,7 @@ struct queue_step queue_draw_send(struct process *process, int key)
 static void add_burst(struct process *process)
 {
     struct queue *queue = process->clients;
-    int64_t burst = process->program->options->burst;
+    int64_t burst = queue->burst;
     if (queue->steps[queue->count - 1].send && burst > 1) {
         for (int64_t end = prng_range(&process->random, 1, burst); queue->count < end;) {
             queue->steps[queue->count++] = queue_draw_send(process, draw_key(process));
@@ -154,9 +154,22 @@ static void add_burst(struct process *process)
     }
 }
 
+bool queue_draw_again(struct process *process)
+{
+    struct queue *queue = process->clients;
+    for (int i = 0; queue->repeats && i < queue->count; i++) {
+        queue->steps[i] = queue->steps[i].send ? queue_draw_send(process, queue->steps[i].key)
+                                               : (struct queue_step){0};
+    }
+    return queue->repeats;
+}
+
 void queue_draw(struct process *process, int count)
 {
     struct queue *queue = process->clients;
+    if (queue_draw_again(process)) {
+        return;
+    }
     queue->count = count;
     for (int i = 0; i < count; i++) {
         queue->steps[i] = prng_chance(&process->random, 1, 2)
@@ -200,6 +213,7 @@ bool queue_operate(struct process *process)
     struct queue *queue = process->clients;
     const char *f = name_of(queue);
     bool end = false;
+    queue->repeats = false;
     consumer_forget(&queue->consumer);
     queue_put(&process->value, queue);
     process_write(process, OP_INVOKE, f);
@@ -211,6 +225,10 @@ bool queue_operate(struct process *process)
     if (outcome.err != RD_KAFKA_RESP_ERR_NO_ERROR) {
         error_put(&process->more, outcome.err, outcome.text);
     }
+    if (error_put_fatal(&process->more, queue->producer)) {
+        end = true;
+        process->survivor = NULL;
+    }
     if (outcome.type == OP_OK || !process->workload->transactions) {
         publish(&process->program->keys, queue);
     }
@@ -219,7 +237,5 @@ bool queue_operate(struct process *process)
     if (queue->zombie != NOT_FENCED) {
         process_probe(process, "fenced", queue->id, queue->zombie == FENCED);
     }
-    char why[256];
-    end = end || rd_kafka_fatal_error(queue->producer, why, sizeof why) != 0;
     return outcome.type != OP_INFO && !end && !queue->consumer.is_damaged;
 }

@@ -11,8 +11,12 @@ bool queue_draw_assignment(struct process *process);
 /* A new value for the key. */
 struct queue_step queue_draw_send(struct process *process, int key);
 
-/* Draws the steps of the next operation; with --burst more sends may follow a last one. */
+/* Draws the steps of the next operation; in a burst more sends may follow a last one. */
 void queue_draw(struct process *process, int count);
+
+/* After an impatient abort, gives the sends of that operation new values. False: the next
+ * operation is to be drawn. */
+bool queue_draw_again(struct process *process);
 
 /* Does them. False: the clients must be replaced. */
 bool queue_operate(struct process *process);

@@ -14,6 +14,7 @@ const struct workload workload_txn = {
     .name = "txn",
     .help = "the same in transactions of one to four",
     .transactions = true,
+    .impatient = true,
     .stand_ins = ACTIVE_KEYS,
     .prepare = queue_prepare,
     .open = queue_open,

@@ -45,12 +45,14 @@ struct process {
     struct buf more;
     int64_t written; /* registers: how many values it has used */
     void *clients;   /* what workload->open() made */
+    void *survivor;  /* a producer that goes on under the process's next number */
 };
 
 struct workload {
     const char *name;
     const char *help;
     bool transactions;
+    bool impatient; /* its producers are, unless --patient (impatience.h) */
     int stand_ins; /* one for each key that is written; none for registers */
     /* Once, before the first operation. False, with a message: the cluster does not let us. */
     bool (*prepare)(struct program *program);

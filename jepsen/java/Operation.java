@@ -168,8 +168,9 @@ final class Operation {
             end(commits ? "info" : "fail", e); // X-UNKNOWN
             endsSession = true;
         }
-        // X-TXN-V1: a second EndTxn may be on its way.
-        endsSession |= !program.hasProtocol2 && System.nanoTime() - began > SLOW_END_NS;
+        // A second EndTxn may be on its way, with which Apache Kafka ends the next transaction.
+        endsSession |= program.options.has("patient") && !program.hasProtocol2
+            && System.nanoTime() - began > SLOW_END_NS;
     }
 
     private void runTransaction() throws InterruptedException {

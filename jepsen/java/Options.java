@@ -11,7 +11,7 @@ import java.util.Set;
 final class Options {
     private static final Set<String> FLAGS =
         Set.of("subscribe", "no-idempotent", "crash-clients", "zombies", "static-members",
-            "check-config");
+            "check-config", "patient");
     private static final Set<String> VALUES = Set.of("bootstrap", "workload", "history",
         "command-config", "concurrency", "first-process", "process-step", "rate", "seed",
         "time-limit", "final-time-limit", "start-ns", "burst", "record-bytes", "abort-one-in",

@@ -23,6 +23,8 @@ VALUES: dict[str, list[dict[str, Any]]] = {
     **dict.fromkeys(("kill", "term", "pause", "away", "power", "wipe", "loss", "delay"), [NODES]),
     "partition": [NODES, {"pairs": list}],
     "freeze": [{"clients": list}],
+    **dict.fromkeys(("late", "mute"),
+                    [{"clients": list, "what": ("reset", "silence"), "one_in": int}]),
     "clock": [{**NODES, "offset_ms": int}],
     "disk": [{**NODES, "what": tuple(disk.FAULTS)}],
     "damage": [{**NODES, "what": ("flipped-bit", "old-copy"), "choose": list}],

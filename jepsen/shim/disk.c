@@ -234,13 +234,15 @@ ssize_t write(int file, const void *data, size_t size)
 {
     struct iovec part = {(void *)data, size};
     maybe_tear(file, &part, 1, AT_POSITION);
-    return syscall(SYS_write, file, data, size);
+    ssize_t held = faults_hold_back(file, &part, 1);
+    return held >= 0 ? held : syscall(SYS_write, file, data, size);
 }
 
 ssize_t writev(int file, const struct iovec *parts, int count)
 {
     maybe_tear(file, parts, count, AT_POSITION);
-    return syscall(SYS_writev, file, parts, count);
+    ssize_t held = faults_hold_back(file, parts, (size_t)count);
+    return held >= 0 ? held : syscall(SYS_writev, file, parts, count);
 }
 
 ssize_t pwritev64(int file, const struct iovec *parts, int count, off_t offset)

@@ -5,7 +5,16 @@
 #ifndef JEPSEN_FAULTS_H
 #define JEPSEN_FAULTS_H
 
+#include <stdbool.h>
 #include <stdint.h>
+#include <sys/uio.h>
+
+/* Of a client's TCP connections (connection.c). */
+struct connection_fault {
+    int32_t one_in;    /* of so many writes or reads, one breaks its connection; 0: none does */
+    int32_t is_silent; /* the client is not told */
+    int32_t broken;    /* the process reports how many connections it has broken */
+};
 
 struct faults {
     int64_t clock_offset_ns; /* added to the wall clock; the monotonic one is true */
@@ -22,7 +31,12 @@ struct faults {
     int32_t syncs_failed;
     int32_t main_syncs;    /* by its main thread */
     char failed_sync[460]; /* the path of the file whose sync failed last, or its beginning */
+    struct connection_fault late; /* requests arrive after the client has closed the connection */
+    struct connection_fault mute; /* responses are dropped */
 };
+
+/* Takes the bytes of a write that is to arrive late, and returns their count. Otherwise -1. */
+ssize_t faults_hold_back(int file, const struct iovec *parts, size_t count);
 
 /* Sleeps, and counts that for `longest_stall_ms` in the main thread. The count is of injected
  * delay, not of elapsed time, so it does not depend on the load of the machine. */

@@ -14,7 +14,7 @@ from verdict import UNKNOWN, VALID
 
 POSSIBLE = {name: (FAMILIES | NAMED_ONLY)[name] for name in (
     "partition", "kill", "term", "pause", "restart", "clock", "membership", "away", "freeze",
-    "wipe")}
+    "wipe", "late", "mute", "move")}
 
 
 class RootlessTrial(Trial):

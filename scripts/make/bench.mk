@@ -28,7 +28,7 @@ bench: ## measure a cluster on this machine; with Java and Maven Central also be
 	@$(if $(BENCH),,$(PYTHON) scripts/bench/queries.py)
 	@$(if $(BENCH),,[ $$(id -u) != 0 ] || $(MAKE) --no-print-directory bench-synced)
 # The shim of the partition tests without its clock, which would cost a fifth of a main loop's time.
-$(O)/tests/slow_disk.so: $(addprefix jepsen/shim/,disk.c map.c stall.c faults.h)
+$(O)/tests/slow_disk.so: $(addprefix jepsen/shim/,connection.c disk.c map.c stall.c faults.h)
 	@mkdir -p $(@D)
 	@echo "  LD  $@"; $(CC) -std=gnu11 -D_GNU_SOURCE -I. -O2 -g $(WARN) -shared -fPIC $(filter %.c,$^) -o $@
 .PHONY: bench-stalls

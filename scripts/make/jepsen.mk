@@ -10,7 +10,7 @@ $(foreach p,client check,$(eval $(O)/jepsen/jepsen-$(p): $(call libs_for,jepsen/
 jepsen-programs: $(JEPSEN_PROGRAMS)
 	@:
 
-# jepsen/shim: wrong clocks and failing disks for one process.
+# jepsen/shim: wrong clocks, failing disks and broken connections for one process.
 SHIM_SOURCES := $(sort $(wildcard jepsen/shim/*.c))
 $(O)/jepsen/faults.so: $(SHIM_SOURCES) jepsen/shim/faults.h
 	@mkdir -p $(@D)

@@ -321,6 +321,8 @@ def what_the_checks_of_a_fault_cannot_judge_is_refused() -> None:
                           ("admin --workload eos", "not with --workload eos"),
                           ("admin --brokers 2", "at least 3 brokers"),
                           ("blackout --workload txn --kinds new-disk-no-elr", "not with --kinds"),
+                          ("late --workload offsets", "not with --workload offsets"),
+                          ("move,membership", "not with membership"),
                           ("blackout --durable", "not with --durable"),
                           ("blackout --with combined", "not with --with combined")):
         run = subprocess.run([os.path.join(ROOT, "jepsen/run"), "--nemesis", *words.split()],

@@ -1,16 +1,19 @@
 """Where the partition tests run (jepsen/sites), as far as that needs no cluster. The tests with
 clusters and SSH are in tests/jepsen_package.py."""
+import contextlib
 import itertools
 import os
 import select
 import socket
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from typing import TextIO, cast
 
 from lib import BIN, DIR, ROOT, case, main, wait_for
 
 sys.path += [os.path.join(ROOT, "jepsen"), os.path.join(ROOT, "tests")]
+import isolate  # noqa: E402
 import night_faults  # noqa: E402
 import night_jepsen  # noqa: E402
 from failure import Unusable  # noqa: E402
@@ -181,6 +184,54 @@ def a_thread_does_not_wait_for_what_is_in_the_page_cache() -> None:
         subprocess.run([sys.executable, "-c", REREADS, thread, step], check=True,
                        timeout=1000 * 0.040,
                        env={"LD_PRELOAD": f"{PROGRAMS}/faults.so", "JEPSEN_FAULTS": path})
+
+
+ASKS_ONCE = """
+import socket, sys
+with socket.create_connection(("127.0.0.1", int(sys.argv[1]))) as peer:
+    peer.sendmsg([b"re", b"quest"])
+    while True:
+        try:
+            print(peer.recvmsg(100)[0], flush=True)
+            break
+        except BlockingIOError:
+            pass
+    sys.stdin.readline()
+sys.stdin.readline()
+"""
+
+
+@contextlib.contextmanager
+def asking_once(fault: str) -> Iterator[tuple[TextIO, TextIO, socket.socket]]:
+    """Yields the input and output of a client whose connection breaks, and the server's end."""
+    isolate.scratch_root = DIR
+    environment = preload.create(fault) | {"LD_PRELOAD": f"{PROGRAMS}/faults.so"}
+    preload.tell(fault, **{f"{fault}_one_in": 1})
+    with socket.create_server(("127.0.0.1", 0)) as server, subprocess.Popen(
+            [sys.executable, "-c", ASKS_ONCE, str(server.getsockname()[1])], env=environment,
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1) as client:
+        server.settimeout(30)
+        with server.accept()[0] as peer:
+            peer.settimeout(30)
+            yield cast(TextIO, client.stdin), cast(TextIO, client.stdout), peer
+    assert preload.read(fault, f"{fault}_broken") == 1
+
+
+@case
+def a_late_request_arrives_when_its_client_has_closed_the_connection() -> None:
+    with asking_once("late") as (to_client, from_client, peer):
+        assert from_client.readline() == "b''\n"
+        assert not select.select([peer], [], [], 0)[0]
+        to_client.write("close\n")
+        assert peer.recv(100) == b"request" and peer.recv(100) == b""
+
+
+@case
+def a_mute_connection_delivers_the_request_and_drops_the_response() -> None:
+    with asking_once("mute") as (_, from_client, peer):
+        assert peer.recv(100) == b"request"
+        peer.sendall(b"response")
+        assert from_client.readline() == "b''\n"
 
 
 @case

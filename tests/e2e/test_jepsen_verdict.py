@@ -258,17 +258,31 @@ def a_fatal_error_is_found_where_no_exception_can_apply() -> None:
                                     ("invoke", ":time 20000000000"),
                                     ("fail", f":error {error}, :time 20000000000"))]
         faults = [Fault("kill", "", {}, 1, fault_to_s)] if fault_to_s else []
-        return bool(refusals.find(lines, faults, flags.split())[1])
+        return bool(refusals.find(lines, faults, flags.split(), 0)[1])
     state, fenced = '[:invalid-txn-state ""]', '[:fenced ""]'
     order = '"java.util.concurrent.ExecutionException: org.apache.OutOfOrderSequenceException: no"'
     assert is_found(state) and is_found(fenced) and is_found(order)
     assert not is_found('[:not-coordinator ""]')
     assert is_found(state, "--burst --zombies", fault_to_s=9) and not is_found(state, fault_to_s=10)
     assert not is_found(fenced, "--zombies") and not is_found(fenced, fault_to_s=9)
-    assert not is_found(order, "--burst")
+    assert is_found(order, "--burst")
     assert is_found(state, first=':error "given up on purpose", :time 0')
     assert not is_found(state, first=':error [:transport ""], :time 0')
     assert not is_found(state, first=":time 1000000000")
+
+
+@case
+def no_fault_excuses_a_fatal_sequence_or_state_until_something_may_be_forgotten() -> None:
+    def is_found(error: str, forgetful_s: int = 21, flags: str = "") -> bool:
+        lines = [f"{{:process 1 :type :{kind} :f :send :value [[:send 0 1]] {rest}}}"
+                 for kind, rest in (("invoke", ":time 0"),
+                                    ("fail", f':fatal [:{error} ""], :time 20000000000'))]
+        return bool(refusals.find(lines, [Fault("kill", "", {}, 1, 30)], flags.split(),
+                                  forgetful_s)[1])
+    for error in "out-of-order-sequence-number", "invalid-txn-state":
+        assert is_found(error) and not is_found(error, 20)
+        assert not is_found(error, flags="--patient")
+    assert not is_found("fenced")
 
 
 @case

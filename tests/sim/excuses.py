@@ -22,7 +22,6 @@ PATCHES = ["tests/sim/cluster_plants/*.patch"]
 OUTSIDE = r"^Outside: (\S+)"
 # No check of the harness applies these exceptions. The files named keep a test away from them.
 AVOIDED = {
-    "X-TXN-V1": ["jepsen/client/producer.h", "jepsen/java/Operation.java"],
     "X-VOTERS-LOSSY": ["jepsen/nemesis/damage.py", "jepsen/nemesis/membership.py"],
     "X-OPERATOR": ["jepsen/nemesis/membership.py", "jepsen/nemesis/rot.py",
                    "jepsen/nemesis/wipe.py"],

@@ -28,7 +28,9 @@ static bool is_isolating(struct slice f, const char *prefix)
 void model_take_fault(struct model *model, const struct op *op)
 {
     struct slice f = names_text(&model->edn.names, op->f);
-    if (is_isolating(f, "start-")) {
+    if (slice_eq_str(f, "start-late") || slice_eq_str(f, "stop-late")) {
+        model->late_until_ns = slice_eq_str(f, "start-late") ? MODEL_NEVER : op->time;
+    } else if (is_isolating(f, "start-")) {
         if (model->stale_count == 0 || model->stale[model->stale_count - 1].to_ns < op->time) {
             model->stale = array_room(model->stale, model->stale_count, sizeof *model->stale);
             model->stale[model->stale_count++].from_ns = op->time;
@@ -63,7 +65,9 @@ void model_take_commit(const struct model *model, struct model_log *log, const s
     }
     bool succeeded = op->type == OP_OK && !has_field(&model->edn, NAME_ERROR);
     commit.is_acked = succeeded && !commit.has_moved;
-    commit.may_be_late = is_slow || !succeeded;
+    /* After a reset the retry is quick. The late copy of a transaction's commit has no effect. */
+    bool is_exposed = model->options->no_transactions && commit.invoked_ns < model->late_until_ns;
+    commit.may_be_late = is_slow || !succeeded || is_exposed;
     log->commits = array_room(log->commits, log->commit_count, sizeof *log->commits);
     log->commits[log->commit_count++] = commit;
 }

@@ -202,6 +202,23 @@ START_TEST(a_consumer_continues_at_the_committed_offset)
 }
 END_TEST
 
+/* X-LATE-COMMIT: under the fault `late` a quick commit may have a copy, but not a transaction's. */
+START_TEST(a_quick_commit_is_late_only_under_that_fault)
+{
+#define UNDER(f, from, to) \
+    ONE FAULT(f, from, to) COMMITS(1, 7, "[1 21]") COMMITS(1, 9, "[2 31]") RESUMES("[2 31]")
+    static const struct history histories[] = {
+        {UNDER("late", 6, 8), NULL},
+        {UNDER("late", 6, 6), "wrong-resume"},
+        {UNDER("mute", 6, 8), "wrong-resume"},
+    };
+    static const struct history of_transactions = {UNDER("late", 6, 8), "wrong-resume"};
+    judge_all(check_retained, (struct check_options){.no_transactions = true}, histories,
+              ARRAY_LEN(histories));
+    judge_all(check_retained, (struct check_options){0}, &of_transactions, 1);
+}
+END_TEST
+
 /* X-OLD-COORDINATOR and X-STALE-METADATA. The second commit is at 21 s, and the consumer resumes
  * between 30 s and 31 s. */
 START_TEST(only_a_deposed_leader_is_out_of_date)
@@ -405,7 +422,7 @@ END_TEST
 
 UNIT_MAIN("jepsen-check retained", everything_is_in_the_last_reads,
           each_copy_of_a_record_has_to_stay, a_send_without_an_outcome_may_be_missing,
-          a_consumer_continues_at_the_committed_offset, only_a_deposed_leader_is_out_of_date,
+          a_consumer_continues_at_the_committed_offset, only_a_deposed_leader_is_out_of_date, a_quick_commit_is_late_only_under_that_fault,
           a_consumer_jumps_only_where_its_partition_moved, retention_removes_only_what_is_old,
           a_replica_begins_only_behind_old_records, compaction_keeps_the_last_record_of_each_key,
           a_wrong_clock_excuses_only_the_records_of_its_time, a_failed_operation_skips_nothing,

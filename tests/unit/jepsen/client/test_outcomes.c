@@ -96,6 +96,9 @@ START_TEST(commits)
     ck_assert_int_eq(commit_with("a", END_TXN, RD_KAFKA_RESP_ERR_NO_ERROR).type, OP_OK);
     ck_assert_int_eq(commit_with("b", END_TXN, RD_KAFKA_RESP_ERR_CONCURRENT_TRANSACTIONS).type,
                      OP_OK);
+    /* The library demands an abort. */
+    ck_assert_int_eq(commit_with("f", END_TXN, RD_KAFKA_RESP_ERR_UNKNOWN_PRODUCER_ID).type,
+                     OP_FAIL);
     /* The first request may have been the one that committed. */
     ck_assert_int_eq(commit_with("c", END_TXN, RD_KAFKA_RESP_ERR_INVALID_TXN_STATE).type, OP_INFO);
     ck_assert_int_eq(commit_with("d", END_TXN, RD_KAFKA_RESP_ERR_PRODUCER_FENCED).type, OP_INFO);
