@@ -127,6 +127,9 @@ MISTAKES = {
         "--workload append --nemesis= --with secure --rate 40 --time-limit 10",
     "jepsen/25-sweep-takes-listed-segments":
         "--workload append --nemesis= --with tiered --rate 40 --time-limit 20",
+    "jepsen/26-reused-sequence-is-a-retry": "--workload txn --nemesis mute --kinds reset",
+    "jepsen/27-late-end-ends-the-next-transaction": "--workload txn --nemesis late --kinds reset",
+    "jepsen/28-abort-of-nothing-is-fatal": "--workload txn --nemesis move,mute --time-limit 20",
 }
 # Those that count as found only by this anomaly, a regular expression.
 ANOMALIES = {
@@ -153,6 +156,9 @@ ANOMALIES = {
     "jepsen/23-recovery-forgets-aborts": "G1a",
     "jepsen/24-a-denial-is-ignored": "an ACL denies",
     "jepsen/25-sweep-takes-listed-segments": "lacks the object",
+    "jepsen/26-reused-sequence-is-a-retry": "not-retained",
+    "jepsen/27-late-end-ends-the-next-transaction": "G1a|not-retained",
+    "jepsen/28-abort-of-nothing-is-fatal": "invalid-txn-state",
 }
 # In these tests the harness runs and is stopped by turns, for so many seconds (lag.py).
 ALWAYS_LATE = 2, 1  # excuses every missed deadline, and nothing else

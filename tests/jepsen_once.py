@@ -17,9 +17,9 @@ import sys
 from collections import Counter
 from typing import Any
 
-from programs import ROOT
 from size import IS_SMALL
 
+ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.append(os.path.join(ROOT, "jepsen"))
 import series
 
