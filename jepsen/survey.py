@@ -39,9 +39,9 @@ OF_A_LOSS = ("INVALID retained", "INVALID kafka")  # findings that a row's count
 COLUMNS = ("fault", "written", "lost", "duplicated", "skipped", "aborted but read",
            "longest outage", "what removes the loss")
 NOTE = ("Written: acknowledged to a producer, or read by a consumer. Lost: written, and missing at "
-        "the end. Skipped: in the log, but the consumer group has passed over it. Aborted but read: "
-        "a read_committed consumer got a record of an aborted transaction. An outage lasts from a "
-        "write to a partition until its next acknowledgement, with the clients' timeouts.")
+        "the end. Skipped: in the log, but the consumer group has passed over it. Aborted but "
+        "read: a read_committed consumer got a record of an aborted transaction. An outage lasts "
+        "from a write to a partition until its next acknowledgement, with the clients' timeouts.")
 Entry = dict[str, Any]  # of a schedule's file
 Test = Callable[[dict[str, Any], str], int]  # runs with these arguments changed, in that directory
 
@@ -101,7 +101,7 @@ class Row:
             ["INVALID: see below"] * self.has_failed_otherwise
         doubt = "" if all(one.is_read for one in self.summaries) else " or more"
         return [self.title, f"{self.total('written'):,}",
-                *(f"{self.total(name):,}{doubt}" 
+                *(f"{self.total(name):,}{doubt}"
                   for name in ("lost", "duplicated", "skipped", "aborted_read")),
                 f"{outage_s:.1f} s" if outage_s else "none", "; ".join(remedies)]
 

@@ -55,12 +55,12 @@ BANNED = {
     "gethostbyaddr": "the address itself: who connects is not looked up",
 }
 # Where the ban does not hold: the seam itself; memory that a library allocated with malloc;
-# craft-decode, which links nothing of ours.
+# craft-decode and the shim of the partition tests, which link nothing of ours.
 ALLOWED_IN = {
     "malloc": ("lib/base/mem.c", "tests/", "decode/"),
-    "calloc": ("lib/base/mem.c", "tests/"),
-    "realloc": ("lib/base/mem.c", "tests/"),
-    "free": ("lib/base/mem.c", "tests/", "decode/"),
+    "calloc": ("lib/base/mem.c", "tests/", "jepsen/shim/"),
+    "realloc": ("lib/base/mem.c", "tests/", "jepsen/shim/"),
+    "free": ("lib/base/mem.c", "tests/", "decode/", "jepsen/shim/"),
 }
 BANNED_CALL = re.compile(r"(?<![\w.>])(%s)\s*\(" % "|".join(BANNED))
 

@@ -30,14 +30,16 @@ ROUNDS = 1 if IS_SMALL else 6
 # second, so the long test has fewer.
 ONE_IN = 60 if IS_SMALL else 400
 CLIENTS = ["client-1", "client-2"]
-LOAD = ("--workload txn --set broker.session.timeout.ms=3000 --set broker.heartbeat.interval.ms=500 "
+LOAD = ("--workload txn --set broker.session.timeout.ms=3000 "
+        "--set broker.heartbeat.interval.ms=500 "
         "--set transaction.abort.timed.out.transaction.cleanup.interval.ms=1000").split()
 # A fetch for each commit would take more CPU time than the transactions.
 HEAVY = "--rate 2000 --consumer queued.min.messages=1".split()
 
 
 def schedule() -> list[dict[str, Any]]:
-    """Connections break all the time. The other faults hit leaders and coordinators by turns."""
+    """Connections break all the time. The other faults hit leaders and coordinators by turns.
+    A move comes last, since its commands may hold the schedule up."""
     faults: list[dict[str, Any]] = [
         {"family": family, "kind": "reset", "from_s": 0, "to_s": ROUNDS * ROUND_S,
          "value": {"clients": CLIENTS, "what": "reset", "one_in": ONE_IN}}
@@ -46,7 +48,7 @@ def schedule() -> list[dict[str, Any]]:
         killed, paused = ("leader", "coordinator")[::-1 if number % 2 else 1]
         faults += [{"family": family, "kind": kind, "from_s": number * ROUND_S + from_s,
                     "to_s": number * ROUND_S + to_s} for family, kind, from_s, to_s in (
-                        ("move", "all", 5, 9), ("kill", killed, 11, 15), ("pause", paused, 18, 22))]
+                        ("kill", killed, 6, 10), ("pause", paused, 12, 16), ("move", "all", 18, 22))]
     return faults
 
 

@@ -43,9 +43,9 @@ struct queue {
     int enqueued;                 /* how many steps have an entry there */
     bool repeats;                 /* the next operation has the steps of the last one */
     int64_t closes_ns;            /* when the producer is closed with requests open */
-    enum op_type ended; /* the last operation */
-    char id[NAME_SIZE]; /* transactional */
-    bool needs_init;    /* the first transaction has to prepare the producer */
+    enum op_type ended;           /* the last operation */
+    char id[NAME_SIZE];           /* transactional */
+    bool needs_init;              /* the first transaction has to prepare the producer */
     enum { NOT_FENCED, FENCED, FENCED_AND_COMMITTED } zombie;
 };
 

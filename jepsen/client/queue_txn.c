@@ -96,11 +96,11 @@ static bool has_sends(const struct queue *queue)
 
 /* What is drawn for a transaction. */
 struct plan {
-    bool is_hasty;    /* its sends do not wait for their delivery reports */
+    bool is_hasty;     /* its sends do not wait for their delivery reports */
     bool has_deadline; /* for those reports; it gives up if one is late */
-    bool gives_up;    /* that is what the isolation level is for */
-    bool is_replaced; /* by a successor with its id */
-    int last;         /* the step at which these two happen; a hasty one gives up after all steps */
+    bool gives_up;     /* that is what the isolation level is for */
+    bool is_replaced;  /* by a successor with its id */
+    int last; /* the step at which these two happen; a hasty one gives up after all steps */
 };
 
 static struct plan draw_plan(struct process *process)

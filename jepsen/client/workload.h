@@ -53,7 +53,7 @@ struct workload {
     const char *help;
     bool transactions;
     bool impatient; /* its producers are, unless --patient (impatience.h) */
-    int stand_ins; /* one for each key that is written; none for registers */
+    int stand_ins;  /* one for each key that is written; none for registers */
     /* Once, before the first operation. False, with a message: the cluster does not let us. */
     bool (*prepare)(struct program *program);
     /* New clients, under the process's number. */

@@ -42,6 +42,11 @@ static unsigned draw(unsigned below)
     return (unsigned)rand_r(&seed) % below;
 }
 
+static void sleep_us(unsigned us)
+{
+    nanosleep(&(struct timespec){us / 1000000, (long)(us % 1000000) * 1000}, NULL);
+}
+
 static void *outlive(void *arg)
 {
     struct broken *broken = arg;
@@ -49,13 +54,13 @@ static void *outlive(void *arg)
         if (broken->fault->one_in == 0 || !broken->fault->is_silent) {
             shutdown(broken->copy, SHUT_RD); /* this wakes the client, and sends no packet */
         }
-        usleep(TICK_US);
+        sleep_us(TICK_US);
     }
     if (broken->held_len > 0) {
-        usleep(broken->late_us);
+        sleep_us(broken->late_us);
         fcntl(broken->copy, F_SETFL, 0); /* blocking */
         send(broken->copy, broken->held, broken->held_len, MSG_NOSIGNAL);
-        usleep(LINGER_US); /* a close with unread responses resets the connection */
+        sleep_us(LINGER_US); /* a close with unread responses resets the connection */
     }
     syscall(SYS_close, broken->copy);
     free(broken->held);

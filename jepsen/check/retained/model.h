@@ -113,9 +113,9 @@ struct model {
     uint32_t position_count;
     struct model_period *stale;
     uint32_t stale_count;
-    int isolating_faults; /* that are on */
+    int isolating_faults;  /* that are on */
     int64_t late_until_ns; /* the end of the last fault `late`; 0: none; MODEL_NEVER: it is on */
-    int64_t last_read_ns; /* the end of the last reads; -1: there are none */
+    int64_t last_read_ns;  /* the end of the last reads; -1: there are none */
     int64_t acks;
     int64_t polls; /* that returned records, before the last reads */
 };

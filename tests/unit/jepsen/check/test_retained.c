@@ -422,7 +422,8 @@ END_TEST
 
 UNIT_MAIN("jepsen-check retained", everything_is_in_the_last_reads,
           each_copy_of_a_record_has_to_stay, a_send_without_an_outcome_may_be_missing,
-          a_consumer_continues_at_the_committed_offset, only_a_deposed_leader_is_out_of_date, a_quick_commit_is_late_only_under_that_fault,
+          a_consumer_continues_at_the_committed_offset, only_a_deposed_leader_is_out_of_date,
+          a_quick_commit_is_late_only_under_that_fault,
           a_consumer_jumps_only_where_its_partition_moved, retention_removes_only_what_is_old,
           a_replica_begins_only_behind_old_records, compaction_keeps_the_last_record_of_each_key,
           a_wrong_clock_excuses_only_the_records_of_its_time, a_failed_operation_skips_nothing,
