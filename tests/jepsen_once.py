@@ -48,7 +48,8 @@ def schedule() -> list[dict[str, Any]]:
         killed, paused = ("leader", "coordinator")[::-1 if number % 2 else 1]
         faults += [{"family": family, "kind": kind, "from_s": number * ROUND_S + from_s,
                     "to_s": number * ROUND_S + to_s} for family, kind, from_s, to_s in (
-                        ("kill", killed, 6, 10), ("pause", paused, 12, 16), ("move", "all", 18, 22))]
+                        ("kill", killed, 6, 10), ("pause", paused, 12, 16),
+                        ("move", "all", 18, 22))]
     return faults
 
 
