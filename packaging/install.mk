@@ -143,6 +143,7 @@ test-kubernetes: ## the chart on a real API server (installs helm, etcd and Kube
 	@scripts/kubernetes.sh --manifest | diff packaging/kubernetes.yml -
 	@$(MAKE) --no-print-directory image ARCH=$(NATIVE_ARCH)
 	@scripts/kubernetes.sh tests/image/chart.py
+	@scripts/kubernetes.sh tests/image/volumes.py
 
 test-engine: ## Docker, Compose and the chart on a kubelet, in an emulated machine (needs root, x86-64 and micromamba)
 	@scripts/deps.sh engine

@@ -204,6 +204,7 @@ MIGRATED = {
     "kafka_migrate": "A cluster on ZooKeeper moves all at once, and back.",
     "migrate_faults": "That move loses nothing with a fault at each of its steps.",
     "migrate_by_hand": "The manual procedure of that move works.",
+    "hardened": "A migrated cluster names each loss, and loses nothing once it is hardened.",
 }
 RELEASES_IN_TURN = {"mixed": ["3.9.1", "4.4.0"]}
 MIGRATIONS = [

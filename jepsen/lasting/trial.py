@@ -128,9 +128,10 @@ class LastingTrial(Trial):
             return [Problem("doctor", [], "no report")]
         known = {node.id: node.name for node in driver.nodes}
         # Uncommitted records that a failover has set aside outlast the fault; lost ones fail.
-        # So does the warning about the failover itself.
+        # So does the warning about the failover itself, and those about the test's settings.
         return [Problem(row["check"], [known.get(one, f"node {one}") for one in row["nodes"]],
                         row["finding"])
                 for row in json.loads(run.stdout) if row["result"] != "ok"
+                and row["kind"] not in ("exposed", "controller_differs")
                 and (row["check"], row["result"]) not in {("set aside", "doubtful"),
                                                           ("failover", "doubtful")}]

@@ -40,6 +40,8 @@ class Site:
     SASL and a JAAS file. Otherwise one ZooKeeper, and no authentication. `settings` are added to
     those of the brokers."""
 
+    BROKERS = 3  # the first three machines also have a controller
+
     def __init__(self, name: str, release: str, secured: bool = False, heap: str = "256m",
                  settings: dict[str, Any] | None = None) -> None:
         self.dir = os.path.join(DIR, name)
@@ -47,7 +49,7 @@ class Site:
         self.release = tuple(map(int, release.split(".")[:2]))
         self.secured = secured
         self.environment = {**os.environ, "KAFKA_RELEASE": release}
-        self.machines = [Machine(self.dir, number) for number in (1, 2, 3)]
+        self.machines = [Machine(self.dir, number) for number in range(1, self.BROKERS + 1)]
         self.ensemble = self.machines if secured else self.machines[:1]
         self.bootstrap = ",".join(map(self.endpoint, self.machines))
         self.connect = self.servers(2281 if secured else 2181) + CHROOT
@@ -210,11 +212,11 @@ class Site:
             check_output(unit, unit.log(since_start=False), unloaded)
 
     def wait_until_served(self) -> None:
-        """Each broker reports all three, with all replicas in sync."""
+        """Each broker reports all brokers, with all replicas in sync."""
         def is_whole(machine: Machine) -> bool:
             view = AdminClient({"bootstrap.servers": self.endpoint(machine), "log_level": 0,
                                 **self.login}).list_topics(timeout=5)
-            return len(view.brokers) == 3 and self.lasting <= set(view.topics) and all(
+            return len(view.brokers) == self.BROKERS and self.lasting <= set(view.topics) and all(
                 len(p.isrs) == len(p.replicas) and p.leader > 0
                 for topic in view.topics.values() for p in topic.partitions.values())
         wait_for(lambda: all(map(is_whole, self.machines)), 300, "all replicas to be in sync")

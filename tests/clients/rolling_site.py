@@ -35,6 +35,8 @@ SETTINGS = {
 
 
 class RollingSite(Site):
+    NEXT_IS = "which is safe now"
+
     def __init__(self, name: str, release: str, secured: bool = False, heap: str = "256m",
                  settings: dict[str, Any] | None = None) -> None:
         super().__init__(name, release, secured, heap, SETTINGS | (settings or {}))
@@ -53,10 +55,11 @@ class RollingSite(Site):
         for machine in self.machines:
             self.migrate(machine, "plan")
             machine.shell(f"sed -i '/{BALANCE}/d; /{AUTO_BALANCE}/d' /etc/craft/broker-*")
-            self.controller(machine).start()
+            if machine.number <= 3:
+                self.controller(machine).start()
         with self.zookeeper() as client:
             wait_for(lambda: client.exists(f"{CHROOT}/craft_rolling"), 120, "the claim")
-        wait_for(lambda: "which is safe now" in self.status(), 120, "the first copy")
+        wait_for(lambda: re.search(self.NEXT_IS, self.status()), 120, "the first copy")
 
     def take_over_from(self, last: Machine) -> None:
         """From the last Kafka broker, which is paused or dead. Then it comes back, and craft must

@@ -109,7 +109,8 @@ def every_view_agrees_and_one_command_hardens_what_nobody_chose(cluster: Cluster
     assert "afterwards, one disk can lose" in at(cluster, "upgrade", "plan")[1]
 
     said = at(cluster, "topic", "harden", "--all", "--dry-run")[0]
-    assert f"{sole}: 3 partitions would get" in said and f"{MIN_ISR} would be removed" in said, said
+    assert f"{sole}: 3 of its partitions would get" in said, said
+    assert f"{MIN_ISR} would be removed" in said, said
     assert marks(cluster) == before
     produce_all(cluster, sole, [{"value": b"kept", "partition": 0}])
     old = {topic: partitions(cluster, topic) for topic in (sole, pair, wide, strict, chosen)}

@@ -231,8 +231,8 @@ static void report_moves(struct cli *cli, const struct widening *plan)
     for (int32_t i = 0, first = 0; i < plan->moves.count; i++) {
         struct slice topic = plan->moves.items[i].topic;
         if (i + 1 == plan->moves.count || !slice_eq(plan->moves.items[i + 1].topic, topic)) {
-            printf("%.*s: %" PRId32 " partitions %s three replicas\n", SLICE_ARG(topic),
-                   i + 1 - first, cli_has(cli, "dry-run") ? "would get" : "get");
+            printf("%.*s: %" PRId32 " of its partitions %s three replicas\n", SLICE_ARG(topic),
+                   i + 1 - first, cli_has(cli, "dry-run") ? "would get" : "will get");
             first = i + 1;
         }
     }
