@@ -157,6 +157,8 @@ OTHER_SOFTWARE = [
     Step("clients", "make e2e-clients", "Clients in Go, Java, JavaScript, Python and Rust work, "
          "and get the responses that Apache Kafka gives.", "librdkafka, kcat and kafka-python",
          builds=NODES, needs=JAVA, may_skip=NO_DHE, parts="e2e-clients"),
+    with_java("client-transactions", "transactions.py", "The transactions of each client library "
+              "survive delayed requests, lost responses and moves.", ci="Debian's librdkafka"),
     Step("e2e-java-settings", "make e2e-java-settings",
          "The settings have Apache Kafka's definitions.", builds="build/opt/tests/e2e/settings",
          needs=JAVA),

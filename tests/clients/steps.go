@@ -3,6 +3,7 @@
 package main
 
 import (
+	"bufio"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -145,4 +146,34 @@ func (w way) tls() *tls.Config {
 // newName is of a topic that no earlier run used.
 func newName(client string) string {
 	return fmt.Sprintf("%s-%d", client, time.Now().UnixNano())
+}
+
+// A transactional producer; see tests/e2e/exactly_once.py.
+type transactional interface {
+	begin() error
+	send(topic, value string) error
+	offsets(group, topic string, offset int64) error
+	end(commit bool) error
+}
+
+func drive(producer transactional) {
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		var err error
+		switch words := strings.Fields(lines.Text()); words[0] {
+		case "begin":
+			err = producer.begin()
+		case "send":
+			err = producer.send(words[1], words[2])
+		case "offsets":
+			offset, _ := strconv.ParseInt(words[3], 10, 64)
+			err = producer.offsets(words[1], words[2], offset)
+		default:
+			err = producer.end(words[0] == "commit")
+		}
+		if err != nil {
+			fmt.Printf("error %q\n", err)
+		} else {
+			fmt.Println("ok")
+		}
+	}
 }

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from recorded import pass_on, serve, take_frame
-from wire import APIS, Reader, decode_struct, encode_struct
+from wire import APIS, Connection, Reader, decode_struct, encode_struct
 
 # Gets the key of a request's API, and what asks the broker. Returns the answer behind its
 # correlation id.
@@ -126,6 +126,60 @@ class Front:
         for listener in self.listeners:
             with listener:
                 listener.shutdown(socket.SHUT_RDWR)
+
+
+class Tamperer(Front):
+    """Delays requests and loses responses. In both cases the client's connection is closed, so the
+    client gives up at once. `software` is a name that the relay gives for each connection."""
+
+    def __init__(self, ports: list[int], software: str = "") -> None:
+        super().__init__(ports)
+        self.software = software
+        self.faults: dict[str, Iterator[str]] = {}  # by API: "delay" or "lose" for each request
+        self.before: dict[str, Callable[[], None]] = {}  # by API: called before its next request
+        self.delayed: list[tuple[socket.socket, bytes]] = []
+        self.lost = 0
+        self.closed_by_broker = 0
+        self.reauthentications = 0
+
+    def connection(self, relay: int) -> socket.socket:
+        if not hasattr(self.thread, "node"):
+            connection = Connection("127.0.0.1", list(self.ports)[relay], 120)
+            if self.software:
+                connection.call("ApiVersions", 3, ClientSoftwareName=self.software,
+                                ClientSoftwareVersion="1")
+            self.thread.node, self.thread.is_authenticated = connection.socket, False
+        node: socket.socket = self.thread.node
+        return node
+
+    def respond(self, request: Request, forward: Callable[[], bytes]) -> bytes:
+        node = self.connection(request.relay)
+        if request.api == "SaslHandshake":
+            self.reauthentications += self.thread.is_authenticated
+            self.thread.is_authenticated = True
+        self.before.pop(request.api, lambda: None)()
+        fault = next(self.faults.get(request.api, iter(())), None)
+        if fault == "delay":
+            self.delayed.append((node, request.frame))
+            raise ConnectionError("the request is delayed")
+        try:
+            response = forward()
+        except OSError:
+            self.closed_by_broker += 1
+            raise
+        if fault == "lose":
+            self.lost += 1
+            raise ConnectionError("the response is lost")
+        return self.redirect(response) if request.api == "Produce" else response
+
+    def deliver(self) -> None:
+        """Sends the delayed requests on their own connections, and waits for their responses."""
+        assert self.delayed, "no request was delayed"
+        while self.delayed:
+            node, frame = self.delayed.pop(0)
+            with node:
+                node.sendall(struct.pack(">i", len(frame)) + frame)
+                take_frame(node)
 
 
 def pump(source: socket.socket, sink: socket.socket, left: float, flows: threading.Event) -> None:

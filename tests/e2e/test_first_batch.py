@@ -151,6 +151,30 @@ def batches_behind_a_lone_marker_stay_in_order(cluster: Cluster) -> None:
 
 
 @case
+def a_second_batch_waits_for_a_first_one_that_went_elsewhere(cluster: Cluster) -> None:
+    writer = Writer(cluster)
+    writer.make_leader()
+    assert [writer.send(1), writer.send(0), writer.send(1)] == [RETRY, Error.NONE, Error.NONE]
+    assert writer.stored() == b"-01"
+
+
+@case
+def a_gap_behind_a_refused_batch_is_reported_at_the_second_attempt(cluster: Cluster) -> None:
+    """After OUT_OF_ORDER_SEQUENCE_NUMBER librdkafka raises its epoch in all partitions."""
+    writer = Writer(cluster)
+    writer.make_leader()
+    assert writer.send(0) == Error.NONE
+    writer.elect(writer.replicas[::-1])
+    wait_for(lambda: writer.end_offset(writer.broker) < 0, 30, "the leader resigns")
+    assert writer.send(1) == RETRY
+    writer.make_leader()
+    assert [writer.send(2), writer.send(3)] == [RETRY, RETRY]
+    assert writer.send(2) == Error.OUT_OF_ORDER_SEQUENCE_NUMBER
+    assert [writer.send(sequence) for sequence in (1, 2, 3)] == [Error.NONE] * 3
+    assert writer.send(5) == Error.OUT_OF_ORDER_SEQUENCE_NUMBER
+
+
+@case
 def negative_numbers_are_refused(cluster: Cluster) -> None:
     writer = Writer(cluster)
     writer.make_leader()

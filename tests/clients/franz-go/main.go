@@ -194,6 +194,10 @@ func (w *world) remove() {
 }
 
 func main() {
+	if len(os.Args) == 4 && os.Args[1] == "transactions" {
+		drive(newDriven(os.Args[2], os.Args[3]))
+		return
+	}
 	if len(os.Args) == 5 {
 		share(os.Args[1], os.Args[2], os.Args[3], os.Args[4])
 		return

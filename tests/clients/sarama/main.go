@@ -216,6 +216,10 @@ func (w *world) remove() {
 var version, _ = sarama.ParseKafkaVersion("3.6.0")
 
 func main() {
+	if len(os.Args) == 4 && os.Args[1] == "transactions" {
+		drive(newDriven(os.Args[2], os.Args[3]))
+		return
+	}
 	if all := ways(); all != nil {
 		tryAll(all, secured)
 		return

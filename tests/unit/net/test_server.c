@@ -18,6 +18,34 @@ static int32_t decode_find(const struct buf *frame, int16_t version, struct slic
     return id;
 }
 
+START_TEST(connections_are_numbered_when_they_are_accepted)
+{
+    struct fix f;
+    struct buf out = {0};
+    fix_init(&f, NULL, NULL);
+    uint64_t first = net_conn_next_number(f.loop);
+    int fds[] = {-1, -1};
+    for (uint64_t i = 0; i < 2; i++) {
+        fds[i] = fix_connect(&f);
+        FIX_UNTIL(&f, net_conn_next_number(f.loop) == first + i + 1);
+    }
+    fix_put_heartbeat(&out, 1);
+    for (int i = 0; i < 2; i++) {
+        fix_send(&f, fds[1 - i], buf_slice(&out));
+        FIX_UNTIL(&f, f.parked_count == i + 1);
+    }
+    net_conn_set_principal(f.parked[1]->conn, "User:alice");
+    ck_assert_uint_eq(net_conn_number(f.parked[1]->conn), first);
+    ck_assert_uint_eq(net_conn_number(f.parked[0]->conn), first + 1);
+    for (int i = 0; i < 2; i++) {
+        net_request_close(f.parked[i]);
+        os_close(fds[i]);
+    }
+    buf_fini(&out);
+    fix_fini(&f);
+}
+END_TEST
+
 START_TEST(frames_torn_at_every_byte)
 {
     struct fix f;
@@ -587,6 +615,7 @@ int main(void)
     tcase_add_test(tc, what_expects_no_answer_is_read_to_its_end);
     tcase_add_test(tc, unsupported_versions_are_answered);
     tcase_add_test(tc, connection_hooks_and_data);
+    tcase_add_test(tc, connections_are_numbered_when_they_are_accepted);
     tcase_add_test(tc, a_hook_may_be_added_while_the_connection_closes);
     tcase_add_test(tc, a_connection_is_finished_in_order);
     suite_add_tcase(suite, tc);

@@ -164,6 +164,24 @@ START_TEST(one_fast_clock_deletes_no_record_and_no_producer)
 }
 END_TEST
 
+/* A replica that loads or copies a batch has only its timestamp for an age. */
+START_TEST(a_producer_with_old_timestamps_may_retry_after_a_restart)
+{
+    prepare();
+    set_all("craft.producer.eviction.idle.ms=30000");
+    start();
+    sim_host_jump_wall(house.client_host, -2 * DAY_MS);
+    produce("key", slice_str("value"));
+    house_node_crash(&house.nodes[FOLLOWER], SIM_CRASH_KILL);
+    sim_host_boot(house.nodes[FOLLOWER].host);
+    house_node_start(&house.nodes[FOLLOWER], true);
+    pass_seconds(20);
+    ck_assert_ptr_nonnull(producers_find(replica_on(FOLLOWER).producers, PRODUCER));
+    HOUSE_UNTIL(&house, 120, producers_find(replica_on(FOLLOWER).producers, PRODUCER) == NULL);
+    house_fini(&house);
+}
+END_TEST
+
 static const struct {
     int node;
     int days;
@@ -389,6 +407,7 @@ int main(void)
     tcase_add_test(tc, a_controller_on_the_same_host_does_not_confirm_the_clock);
     tcase_add_test(tc, without_a_quorum_the_clock_is_checked_and_retention_goes_on);
     tcase_add_test(tc, retention_by_size_needs_no_clock);
+    tcase_add_test(tc, a_producer_with_old_timestamps_may_retry_after_a_restart);
     tcase_add_test(tc, the_check_can_be_switched_off);
     tcase_add_test(tc, what_a_slow_clock_has_stamped_is_not_old_when_it_is_corrected);
     tcase_add_loop_test(tc, the_settings_of_a_follower_delete_nothing, 0, ARRAY_LEN(stricter));
