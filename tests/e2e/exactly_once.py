@@ -155,6 +155,8 @@ def application(cluster: Cluster, library: Library, is_direct: bool = False,
                 ports: list[int] | None = None, **env: str) -> Iterator[Application]:
     """It has committed the record "first". `ports` are those of another listener."""
     topic = new_topic(cluster, "once", partitions=1)
+    wait_for(lambda: call(cluster, "broker-1", "FindCoordinator", 3, Key=topic)["ErrorCode"] == 0,
+             60, "the group's coordinator")
     ports = ports or [cluster.port(broker) for broker in cluster.brokers]
     front = Tamperer(ports, library.software)
     servers = f"127.0.0.1:{ports[0]}" if is_direct and not library.software else front.bootstrap

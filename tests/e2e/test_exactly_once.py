@@ -1,10 +1,89 @@
 #!/usr/bin/python3
 """Debian's librdkafka in the scenarios of exactly_once.py, also under other names.
 tests/clients/transactions.py runs them with the other libraries."""
+import time
+from typing import Any
+
 import exactly_once as once
-from lib import Cluster, case, main
+from batches import batch
+from lib import Cluster, Error, case, main, new_topic, wait_for
+from txn import read_to_end
+from wire import Connection
 
 PYTHON = "/usr/bin/python3"
+
+
+class Pipeliner:
+    """A producer by hand, for the batches that are in flight behind another one."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster, self.topic = cluster, new_topic(cluster, "pipeline", partitions=1)
+        once.call(cluster, "broker-1", "FindCoordinator", 3, Key=self.topic, KeyType=1)
+        found = self.ask("InitProducerId", TransactionalId=self.topic, TransactionTimeoutMs=600000)
+        self.fields = {"TransactionalId": self.topic, "ProducerId": found["ProducerId"],
+                       "ProducerEpoch": found["ProducerEpoch"]}
+
+    def ask(self, api: str, **fields: Any) -> Any:
+        def attempt() -> Any:
+            coordinator = self.cluster.leader_of(once.TRANSACTIONS, 0)
+            response = once.call(self.cluster, coordinator, api, 1, **fields)
+            topics = response.get("ResultsByTopicV3AndBelow")
+            error = (topics[0]["ResultsByPartition"][0]["PartitionErrorCode"] if topics
+                     else response["ErrorCode"])
+            return None if error else response
+        return wait_for(attempt, 60, api)
+
+    def begin(self) -> None:
+        self.ask("AddPartitionsToTxn", V3AndBelowTopics=[{"Name": self.topic, "Partitions": [0]}],
+                 **{"V3AndBelow" + name: value for name, value in self.fields.items()})
+
+    def end(self, commits: bool) -> None:
+        for _ in range(2):  # the second succeeds when the markers are written
+            self.ask("EndTxn", Committed=commits, **self.fields)
+
+    def connect(self) -> Connection:
+        connection = self.cluster.connect(self.cluster.port(self.cluster.leader_of(self.topic, 0)))
+        connection.call("ApiVersions", 3, ClientSoftwareName="librdkafka",
+                        ClientSoftwareVersion="2.0.2")
+        return connection
+
+    def send(self, connection: Connection, sequence: int, value: bytes) -> int:
+        records = batch([int(time.time() * 1000)], value=value, transactional=True, producer=(
+            self.fields["ProducerId"], self.fields["ProducerEpoch"], sequence))
+        response = connection.call(
+            "Produce", 7, TransactionalId=self.topic, Acks=-1, TimeoutMs=60000,
+            TopicData=[{"Name": self.topic, "PartitionData": [{"Records": bytes(records)}]}])
+        return int(response["Responses"][0]["PartitionResponses"][0]["ErrorCode"])
+
+    def write(self, connection: Connection, sequence: int, value: bytes) -> None:
+        wait_for(lambda: self.send(connection, sequence, value) == Error.NONE, 60, "the write")
+
+
+@case
+def a_late_batch_that_has_the_next_sequence_is_refused(cluster: Cluster) -> None:
+    producer = Pipeliner(cluster)
+    with producer.connect() as left, producer.connect() as current:
+        producer.begin()
+        producer.write(current, 0, b"committed")
+        assert producer.send(left, 1, b"aborted") == Error.NOT_LEADER_OR_FOLLOWER
+        assert left.socket.recv(1) == b""
+    producer.end(commits=True)
+    assert read_to_end(cluster, producer.topic) == ["committed"]
+
+
+@case
+def a_batch_does_not_overtake_one_with_a_used_sequence(cluster: Cluster) -> None:
+    """librdkafka would take its acknowledgement for that of both."""
+    producer = Pipeliner(cluster)
+    with producer.connect() as connection:
+        producer.begin()
+        producer.write(connection, 0, b"aborted")
+        producer.end(commits=False)
+        assert producer.send(connection, 0, b"too early") != Error.NONE
+        producer.begin()
+        assert producer.send(connection, 1, b"second") == Error.NOT_LEADER_OR_FOLLOWER
+        assert producer.send(connection, 0, b"first") == Error.UNKNOWN_PRODUCER_ID
+    producer.end(commits=False)
 
 
 def add(name: str, library: once.Library, scenario: once.Scenario) -> None:
