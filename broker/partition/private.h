@@ -51,6 +51,8 @@ bool producer_goes_back(const struct producer *producer, const struct producer_b
 const struct producer_batch *producer_find_duplicate(const struct producer *producer,
                                                      const struct producer_batch *batch);
 struct producer *producer_find(const struct producers *ps, int64_t id);
+/* The same, and the next searches for that id are free: each append has several. */
+struct producer *producer_use(struct producers *ps, int64_t id);
 struct producer *producer_find_or_add(struct producers *ps, int64_t id);
 void producer_forget(struct producers *ps, struct producer *producer);
 

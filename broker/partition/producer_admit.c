@@ -184,7 +184,7 @@ static enum err admit_first(struct producers *ps, const struct producer_request 
 enum err producer_admit(struct producers *ps, const struct producer_request *rq,
                         const struct producer_batch **known)
 {
-    const struct producer *p = producer_find(ps, rq->batch->producer_id);
+    const struct producer *p = producer_use(ps, rq->batch->producer_id);
     *known = NULL;
     TRY(reuses_sequence(p, rq) ? admit_reuse(ps, p, rq)
                                : producer_check(ps, rq->batch, rq->guard, known));
