@@ -9,7 +9,7 @@ check() {
 if [ "${1:-}" = --check ]; then
     check
 elif ! findings=$(check 2>&1); then
-    sed -n 's/:[0-9]*:[0-9]*: error: code should be clang-formatted.*//p' <<< "$findings" | sort -u |
-        xargs -r clang-format -i
+    sed -n 's/:[0-9]*:[0-9]*: error: code should be clang-formatted.*//p' <<< "$findings" |
+        sort -u | xargs -r clang-format -i
     check
 fi
