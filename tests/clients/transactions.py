@@ -150,7 +150,7 @@ def main(words: list[str]) -> None:
         except Unavailable as why:
             print(f"SKIPPED  {name}: {why}", flush=True)
             ends.append("skipped")
-    for overrides in [], SESSIONS:
+    for overrides in list[str](), SESSIONS:
         cluster = Cluster("transactions", controllers=1, overrides=once.OVERRIDES + overrides)
         cluster.start()
         craft(cluster, "feature", "downgrade", "transaction.version=1")
