@@ -113,12 +113,17 @@ static void add_sync_times(struct conditions *c)
     }
 }
 
-static void add_losses(struct conditions *c)
+static void add_replicas(struct conditions *c)
 {
     int64_t count = 0;
+    const char *misspelled = NULL;
     size_t at = 0;
     for (const struct replica *r; (r = broker_replicas_next(c->broker, &at)) != NULL;) {
         count += r->lost.is_proven;
+        misspelled = r->failing.spelling ? r->topic : misspelled;
+    }
+    if (misspelled != NULL) {
+        add(c, WIRE_CONDITION_NAME_TAKEN, 0, slice_str(misspelled));
     }
     if (count > 0) {
         add(c, WIRE_CONDITION_LOST_RECORDS, count, slice_str(""));
@@ -146,10 +151,10 @@ void describe_conditions(const struct broker *broker, struct arena *arena,
     add_connections(&c);
     add_throttles(&c);
     add_delays(&c);
-    add_losses(&c);
     if (broker_replicas_lack_files(broker)) {
         add(&c, WIRE_CONDITION_OPEN_FILES, broker_replicas_files_max(broker), slice_str(""));
     }
+    add_replicas(&c);
     struct wire_condition migration;
     if (daemon_migration_condition(broker->image, &migration)) {
         add(&c, (enum wire_condition_kind)migration.kind, 0, migration.detail);

@@ -258,6 +258,21 @@ static void check_copy(const struct evaluation *e, int32_t id)
     }
 }
 
+static void check_names(const struct evaluation *e, int32_t id, struct health_conditions conditions)
+{
+    const struct wire_condition *c =
+        health_find_condition(conditions, WIRE_CONDITION_NAME_TAKEN, NULL);
+    if (c != NULL) {
+        health_fail(health_add(e->report, HEALTH_DISK, health_node_name(e, id),
+                               "it cannot store %.*s: its file system ignores case, and a topic "
+                               "whose name differs only in case has that directory",
+                               SLICE_ARG(c->detail)),
+                    "name_differs_in_case", HEALTH_NOBODY,
+                    "delete one of the two topics and give it another name, or move the log "
+                    "directory to a file system that respects case");
+    }
+}
+
 void health_check_conditions(const struct evaluation *e)
 {
     for (size_t i = 0; i < e->blame.node_count; i++) {
@@ -268,6 +283,7 @@ void health_check_conditions(const struct evaluation *e)
         }
         check_disk_speed(e, e->blame.nodes[i]);
         check_copy(e, id);
+        check_names(e, id, conditions);
     }
 }
 

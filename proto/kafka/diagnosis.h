@@ -45,6 +45,7 @@ enum wire_condition_kind {
     WIRE_CONDITION_TMPFS = 32,         /* Detail: a directory of its logs that is in memory */
     WIRE_CONDITION_SYNC_TIME = 33,     /* no fault. Detail: a log directory; Value: milliseconds */
     WIRE_CONDITION_OPEN_FILES = 36,    /* Value: the files that may stay open, fewer than logs */
+    WIRE_CONDITION_NAME_TAKEN = 38,    /* Detail: a topic whose directory has another spelling */
     /* No fault. Detail: NAME=VALUE, as a controller has it where the cluster stores no value for
      * all nodes; Value: its source, as in DescribeConfigs. */
     WIRE_CONDITION_SETTING = 40,

@@ -36,6 +36,7 @@ NO_COMMAND = {
     "a machine, its disk, its limits or its clock need attention":
         "clock no_descriptors slow_disk slow_loop disk_hangs metadata_disk_full node_slow "
         "follower_slow failover request_pool_full memory_limit_low open_files_low",
+    "only a topic's users know which name may change": "name_differs_in_case",
     "a certificate must be issued": "certificate_expired certificate_expires certificate_refused",
     "a client, or the arguments of doctor, must change":
         "two_clusters not_authorized old_client connection_limit superseded mirror_late_writes",

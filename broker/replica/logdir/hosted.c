@@ -88,12 +88,37 @@ bool hosted_logs_are_clean(const struct broker_dir *dir)
     return !dir->left_dirty && (dir->clean || !replicas_checkpoints_have_unopened(dir));
 }
 
+enum err hosted_check_spelling(const struct store_fs *fs, const char *path, struct store_error *why)
+{
+    struct arena arena = {0};
+    struct store_names names = {0};
+    const char *name = strrchr(path, '/') + 1;
+    const char *root = arena_str(&arena, slice_of(path, (size_t)(name - 1 - path)));
+    bool ignores_case = store_fs_exists(fs, arena_printf(&arena, "%s/META.PROPERTIES", root));
+    enum err e = ignores_case ? store_fs_names(fs, root, &names) : ERR_NONE;
+    e = e == ERR_NONE ? e : store_fail_errno(why, e, "read", root);
+    for (size_t i = 0; i < names.count; i++) {
+        if (strcasecmp(names.at[i], name) == 0 && strcmp(names.at[i], name) != 0) {
+            e = store_fail(why, ERR_INVALID_TOPIC_EXCEPTION,
+                           "the file system ignores case, so this is the directory %s of another "
+                           "topic. Delete this topic, and give it another name",
+                           names.at[i]);
+        }
+    }
+    store_names_fini(&names);
+    arena_fini(&arena);
+    return e;
+}
+
 /* Before there is a log in the directory it says whose it is, so that no crash leaves records of
  * nobody knows which topic. */
 static enum err make_dir(const struct store_fs *fs, const char *path, struct uuid topic_id,
                          struct store_error *why)
 {
     enum err e = store_fs_mkdir(fs, path);
+    if (e == ERR_EXISTS) { /* another thread may have made it just now */
+        TRY(hosted_check_spelling(fs, path, why));
+    }
     if (e == ERR_NONE || e == ERR_EXISTS) {
         e = store_partition_meta_write(fs, path, topic_id, false);
     }

@@ -74,6 +74,11 @@ bool hosted_logs_are_clean(const struct broker_dir *dir);
 
 /* ---- the files ---- */
 
+/* Where the file system ignores case, an existing `path` may lead to the directory of a topic with
+ * another spelling. Errors: INVALID_TOPIC_EXCEPTION (it does), and those of the file system. */
+enum err hosted_check_spelling(const struct store_fs *fs, const char *path,
+                               struct store_error *why) MUST_USE;
+
 /* `new_of` is the topic id of a log that is to be created; zero: its directory exists. */
 enum err hosted_log_open(const struct store_fs *fs, const struct store_log_options *options,
                          struct uuid new_of, struct store_log **out,
