@@ -114,6 +114,9 @@ static bool add_record(void *arg, struct slice text)
     struct record_read found;
     int32_t count = sender_partition_count(p->sender);
     p->record_number++;
+    if (p->input == INPUT_JSON && text_strip(text, TEXT_SPACE).len == 0) {
+        return true;
+    }
     arena_reset(&p->arena);
     if (read_record(p, text, &found)) {
         int32_t partition = p->partition >= 0 ? (int32_t)p->partition : found.partition;

@@ -102,7 +102,7 @@ def json_goes_in_as_it_came_out(cluster):
             (b"k", b"v", []), (None, b"\xff\x00", [("h", b"\xfe"), ("n", None)]),
             (b"", None, [("h", b"")]), ("ключ", "значение", [])] * 5)])
     lines = at(cluster, "consume", topic, "--from-beginning", "--until-end", "--format", "json")[0]
-    at(cluster, "produce", copy, "--input", "json", text=lines)
+    at(cluster, "produce", copy, "--input", "json", text=f" \t\r\n{lines}\n")
 
     def content(name):
         return {p: [(m.key(), m.value(), m.headers(), m.timestamp()) for m in found]
