@@ -124,16 +124,18 @@ def what_systemd_would_do_is_checked_in_both_directions() -> None:
         site.prepare()
         site.outputs = {
             ("show", "kafka"): "Before=connect.service\nRequiredBy=connect.service\n"
-                               "WantedBy=multi-user.target site.target\nConsistsOf=a@1.service\n",
+                               "WantedBy=multi-user.target site.target\nConsistsOf=a@1.service\n"
+                               "PropagatesStopTo=b.service\n",
             ("cat", "connect.service"): "# /lib/connect.service\nAfter=kafka.service\n"
                                         "# /etc/more.conf\nRequires=b.service kafka.service\n",
             ("cat", "site.target"): "# /etc/site.target\nWants=kafka.service\n"}
         texts = ("`Requires=b.service kafka.service` of /etc/more.conf", "from PartOf=",
-                 "`Wants=kafka.service` of /etc/site.target")
+                 "`Wants=kafka.service` of /etc/site.target", "from StopPropagatedFrom=")
         refused(site, "run", *texts)
         said = plan(status=FAILED)
         assert all(text in said for text in texts) and "multi-user" not in said, said
-        plan("--ignore connect.service --ignore site.target --ignore a@1.service")
+        plan("--ignore connect.service --ignore site.target --ignore a@1.service "
+             "--ignore b.service")
         plan("--kafka-unit other")  # which this machine does not have
 
         (logs, *_), unit = site.log_dirs(1), "craft-broker@1"

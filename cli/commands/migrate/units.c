@@ -46,9 +46,13 @@ static const struct {
     const char *key;      /* in the files of the other one */
     const char *effect;
 } dependencies[] = {
-    {"RequiredBy", "Requires=", "stop with"}, {"RequisiteOf", "Requisite=", "stop with"},
-    {"BoundBy", "BindsTo=", "stop with"},     {"ConsistsOf", "PartOf=", "stop with"},
-    {"WantedBy", "Wants=", "restart"},        {"UpheldBy", "Upholds=", "restart"},
+    {"RequiredBy", "Requires=", "stop with"},
+    {"RequisiteOf", "Requisite=", "stop with"},
+    {"BoundBy", "BindsTo=", "stop with"},
+    {"ConsistsOf", "PartOf=", "stop with"},
+    {"WantedBy", "Wants=", "restart"},
+    {"UpheldBy", "Upholds=", "restart"},
+    {"PropagatesStopTo", "StopPropagatedFrom=", "stop with"},
 };
 
 /* The line of the files of `other` that names `id`, and its file. NULL: there is none. */
