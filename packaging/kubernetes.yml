@@ -10,8 +10,8 @@ spec:
   podSelector: {matchLabels: {app: craft-controller}}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: 9093}]
-      from:
+    # On any port, because a service mesh may tunnel the traffic.
+    - from:
         - podSelector:
             matchExpressions: [{key: app, operator: In, values: [craft-controller, craft-broker]}]
     - ports: [{port: 9404}]

@@ -103,8 +103,11 @@ consoleHosts: []
 # series that name topics and groups.
 metricsSecret: ""
 
-# Only the cluster's own pods reach the controllers' listener. Their HTTP port stays open.
+# Only the cluster's own pods reach the controllers' listener.
 networkPolicy: true
+# Which others reach the controllers' HTTP port, as the `from` of a NetworkPolicy. Empty: all, even
+# in a namespace that denies ingress by default.
+networkPolicyHttpFrom: []
 
 # A PodMonitor for the Prometheus Operator. Pods always have the prometheus.io annotations.
 podMonitor: false

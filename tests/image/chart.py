@@ -446,6 +446,10 @@ def the_usual_values_reach_the_pods(world: World) -> None:
         own, http = policy["ingress"]
         assert own["from"][0]["podSelector"]["matchExpressions"][0]["values"] == [
             each["metadata"]["labels"]["app"] for each in (other, pod)]
+        assert "ports" not in own
+        only = "--set networkPolicyHttpFrom[0].namespaceSelector.matchLabels.team=metrics"
+        assert ('9404}]\n      from: [{"namespaceSelector":{"matchLabels":{"team":"metrics"}}}]'
+                in site.shell(f"helm template {CHART} {only}"))
         assert http == {"ports": [{"port": 9404, "protocol": "TCP"}]}
         assert "NetworkPolicy" not in site.shell(f"helm template {CHART} --set networkPolicy=false")
 

@@ -7,9 +7,12 @@ spec:
   podSelector: {matchLabels: {app: {{ .Release.Name }}-controller}}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: 9093}]
-      from:
+    # On any port, because a service mesh may tunnel the traffic.
+    - from:
         - podSelector:
             matchExpressions: [{key: app, operator: In, values: [{{ .Release.Name }}-controller, {{ .Release.Name }}-broker]}]
     - ports: [{port: 9404}]
+      {{- with .Values.networkPolicyHttpFrom }}
+      from: {{ toJson . }}
+      {{- end }}
 {{- end }}
