@@ -1,11 +1,13 @@
 /* craft log replay: applies and removes the journal that a crash has left in a log directory. */
 #include "cli/frame/cli.h"
+#include "cli/frame/node_user.h"
 #include "store/store.h"
 
 struct locked {
     const char *path;
     struct store_meta meta;
     int lock;
+    bool acts_as_owner;
 };
 
 static enum err lock_dir(const char *dir, struct locked *out, struct store_error *why)
@@ -13,7 +15,7 @@ static enum err lock_dir(const char *dir, struct locked *out, struct store_error
     const struct store_fs *fs = store_fs_posix();
     struct store_meta meta;
     enum err e = store_meta_read(fs, dir, &meta, why);
-    *out = (struct locked){dir, meta, -1};
+    *out = (struct locked){dir, meta, -1, false};
     out->meta.other = NULL;
     store_meta_fini(&meta);
     if (e == ERR_NOT_FOUND) {
@@ -67,13 +69,16 @@ static void run(struct cli *cli)
     size_t count = 0;
     for (int i = 0; i < cli->args.word_count; i++) {
         struct store_error why = {""};
+        bool is_owner = node_user_act_in(cli, cli->args.words[i]);
         if (lock_dir(cli->args.words[i], &dirs[count], &why) == ERR_NONE) {
+            dirs[count].acts_as_owner = is_owner;
             count++;
         } else {
             cli_complain(cli, "%s", why.text);
         }
     }
     for (size_t i = 0; i < count; i++) {
+        node_user_act_in(cli, dirs[i].acts_as_owner ? dirs[i].path : NULL);
         replay_dir(cli, dirs[i].path, roots_of(cli, dirs, count, &dirs[i].meta));
     }
     for (size_t i = 0; i < count; i++) {
@@ -97,7 +102,7 @@ const struct cli_verb cli_log_replay = {
     .about = "Applies and removes the journal that a crash has left in a log directory",
     .more = "A broker does this by itself when it starts. Run it before Apache Kafka or an older "
             "release\nopens the directory: both refuse it while it has a journal. The broker must "
-            "be stopped. Run it\nas the user who owns the directory. If a partition was moved, "
+            "be stopped. Run it\nas root or as the broker's user. If a partition was moved, "
             "name both log directories.",
     .examples = "craft log replay /var/lib/craft/data",
     .options = options,

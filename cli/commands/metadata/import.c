@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "cli/frame/cli.h"
 #include "cli/formats/metadata_text.h"
+#include "cli/frame/node_user.h"
 #include "raft/node/log_reader.h"
 #include "raft/node/snapshot.h"
 #include "store/store.h"
@@ -119,6 +120,7 @@ static enum err write_snapshot(struct cli *cli, const char *root,
         return store_fail(why, ERR_MALFORMED, "the export is from an empty log");
     }
     TRY(check_root(fs, root, contents->image, why));
+    node_user_act_in(cli, root);
     TRY(store_lock(fs, root, &lock, why));
     enum err e = check_empty(fs, dir, why);
     if (e == ERR_NONE && !store_fs_exists(fs, dir)) {

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/frame/node_user.h"
 #include "daemon/settings/jvm_options.h"
 #include "metadata/way_back.h"
 #include "store/cleaning/empty_batches.h"
@@ -385,7 +386,9 @@ void give_back_dirs(struct migration *m)
 {
     for (size_t i = 0; i < m->broker_count; i++) {
         for (char **dir = m->brokers[i].log_dirs; *dir != NULL; dir++) {
+            node_user_act_in(m->cli, *dir);
             give_back_dir(m, &m->brokers[i], *dir);
         }
     }
+    node_user_act_in(m->cli, NULL);
 }

@@ -4,7 +4,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
 #include <limits.h>
 #include <linux/magic.h>
 #include <stdio.h>
@@ -250,30 +249,4 @@ enum err handover_chown(struct cli *cli, char *const *dirs, const struct passwd 
         }
     }
     return ERR_NONE;
-}
-
-enum err handover_as_owner(struct cli *cli, const char *dir,
-                           void (*work)(void *arg, const char *dir), void *arg)
-{
-    struct stat owner;
-    if (stat(dir, &owner) != 0) {
-        return fail(cli, "read", dir);
-    }
-    if (geteuid() != 0 || owner.st_uid == 0) {
-        work(arg, dir);
-        return ERR_NONE;
-    }
-    const struct passwd *user = getpwuid(owner.st_uid);
-    gid_t group = getegid();
-    int count = getgroups(0, NULL);
-    gid_t *groups = ARENA_ARRAY(&cli->arena, (size_t)count + 1, gid_t);
-    if (getgroups(count, groups) != count ||
-        (user == NULL ? setgroups(0, NULL) : initgroups(user->pw_name, user->pw_gid)) != 0 ||
-        setegid(user == NULL ? owner.st_gid : user->pw_gid) != 0 || seteuid(owner.st_uid) != 0) {
-        return fail(cli, "become the owner of", dir);
-    }
-    work(arg, dir);
-    return seteuid(0) == 0 && setegid(group) == 0 && setgroups((size_t)count, groups) == 0
-               ? ERR_NONE
-               : fail(cli, "become root again after changing", dir);
 }

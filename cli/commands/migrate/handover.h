@@ -41,9 +41,4 @@ enum err handover_check_links(struct cli *cli, char *const *dirs,
  * owner of the marker. Does nothing unless the process is root. */
 enum err handover_chown(struct cli *cli, char *const *dirs, const struct passwd *user) MUST_USE;
 
-/* Calls `work` with the permissions of the directory's owner in place of root's, since that user
- * can put links there. Anybody but root stays who they are. */
-enum err handover_as_owner(struct cli *cli, const char *dir,
-                           void (*work)(void *arg, const char *dir), void *arg) MUST_USE;
-
 #endif

@@ -368,11 +368,6 @@ enum err machine_finish_stop(struct machine *machine)
     return ERR_NONE;
 }
 
-static void clean_dir(void *m, const char *dir)
-{
-    give_back_unlocked_dir(m, dir);
-}
-
 /* A change of the owner may have been interrupted, so the files first get one owner again. */
 enum err machine_restore_dirs(struct machine *machine)
 {
@@ -382,7 +377,12 @@ enum err machine_restore_dirs(struct machine *machine)
         char *const one[] = {*dir, NULL};
         if (handover_is_marked(one)) {
             TRY(handover_chown(cli, one, machine->user));
-            TRY(handover_as_owner(cli, *dir, clean_dir, machine->m));
+            if (!node_user_act_in(cli, *dir)) {
+                buf_printf(&cli->why, "cannot become the owner of %s", *dir);
+                return ERR_IO;
+            }
+            give_back_unlocked_dir(machine->m, *dir);
+            node_user_act_in(cli, NULL);
         }
     }
     if (cli->has_failed) {

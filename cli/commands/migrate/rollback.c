@@ -14,6 +14,7 @@
 #include "cli/commands/migrate/moved.h"
 #include "cli/commands/migrate/outdated.h"
 #include "cli/commands/migrate/stopped.h"
+#include "cli/frame/node_user.h"
 #include "metadata/way_back.h"
 #include "store/store.h"
 
@@ -155,12 +156,14 @@ static void retire_dirs(struct rollback *r)
     struct cli *cli = r->m.cli;
     struct slice attempt = r->m.state.attempt;
     for (size_t i = 0; i < r->local.count; i++) {
+        node_user_act_in(cli, r->local.items[i].dir);
         if (migrate_retire(store_fs_posix(), r->local.items[i].dir,
                            slice_is_null(attempt) ? slice_str("unknown") : attempt,
                            &cli->why) != ERR_NONE) {
             cli_fail_why(cli);
         }
     }
+    node_user_act_in(cli, NULL);
 }
 
 static void run_retire(struct rollback *r)

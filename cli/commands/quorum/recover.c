@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "cli/frame/node_user.h"
 #include "cli/logfiles/dump.h"
 #include "base/grow.h"
 #include "cli/frame/node_settings.h"
@@ -315,6 +316,7 @@ static void build_record(const struct recovery *r, struct buf *out)
 static void force(struct recovery *r)
 {
     struct buf value = {0};
+    node_user_act_in(r->cli, r->dir);
     open_node(r);
     build_record(r, &value);
     struct slice records[] = {buf_slice(&value)};

@@ -6,6 +6,7 @@
 #include "base/uuid.h"
 #include "cli/client/parts.h"
 #include "cli/frame/node_settings.h"
+#include "cli/frame/node_user.h"
 #include "cli/kafka/releases.h"
 #include "cli/kafka/subcommand.h"
 #include "metadata/metadata.h"
@@ -110,7 +111,9 @@ static void format(struct cli *cli)
                                             .feature_count = args_times(&cli->args, "feature"),
                                             .users = cli_texts(cli, "add-scram"),
                                             .user_count = args_times(&cli->args, "add-scram"),
-                                            .levels = &levels};
+                                            .levels = &levels,
+                                            .before_dir = node_user_before_dir,
+                                            .arg = cli};
     if (options.release_version != NULL) {
         (void)releases_read(cli, "release-version");
     }

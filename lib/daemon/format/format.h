@@ -50,6 +50,8 @@ struct daemon_format_options {
     struct metadata_first_levels *levels;
     /* Told a line for each directory: formatted, or formatted already. May be NULL. */
     void (*tell)(void *arg, const char *line);
+    /* Called before a directory is written, and with NULL afterwards. May be NULL. */
+    void (*before_dir)(void *arg, const char *dir);
     void *arg;
 };
 

@@ -3,6 +3,7 @@
 
 #include "base/system.h"
 #include "cli/commands/migrate/rolling/rolling.h"
+#include "cli/frame/node_user.h"
 #include "daemon/daemon.h"
 #include "metadata/settings/unsupported.h"
 #include "store/fs/cause.h"
@@ -44,6 +45,7 @@ void rolling_take_dirs(struct machine *machine)
     for (char *const *dir = machine->dirs; *dir != NULL; dir++) {
         struct store_error problem = {""};
         struct store_meta meta;
+        node_user_act_in(machine->cli, *dir);
         enum err e = store_meta_read(store_fs_posix(), *dir, &meta, &problem);
         if (e == ERR_NONE) {
             meta.version = 1;
@@ -56,6 +58,7 @@ void rolling_take_dirs(struct machine *machine)
             cli_fail(machine->cli, "%s", problem.text);
         }
     }
+    node_user_act_in(machine->cli, NULL);
 }
 
 struct scan {
