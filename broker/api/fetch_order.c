@@ -16,7 +16,8 @@
 
 enum {
     /* A response is full when the first batches of so many partitions did not fit into it. */
-    MISFITS_MAX = 8
+    MISFITS_MAX = 8,
+    FILES_PER_LOG = 2 /* a segment and its index */
 };
 
 static enum fetch_rank rank_of(const struct fetch_entry *entry)
@@ -40,7 +41,9 @@ static int compare_positions(const void *a, const void *b)
     return (first > second) - (first < second);
 }
 
-void fetch_order_collect(struct fetch *fetch)
+/* Of those that were left out, it takes as many as a response can serve. To visit the others in
+ * each pass would make a catch-up quadratic. */
+bool fetch_order_collect(struct fetch *fetch)
 {
     const struct fetch_session *session = fetch->session;
     if (session->due_count > fetch->room) {
@@ -50,19 +53,28 @@ void fetch_order_collect(struct fetch *fetch)
     }
     bool is_sorted = true;
     uint64_t position = 0;
+    size_t left_out = 0;
+    size_t skipped = 0;
+    size_t files_max = broker_replicas_files_max(fetch->broker);
     fetch->count = 0;
     LIST_EACH(node, &session->due)
     {
         struct fetch_entry *entry = LIST_ENTRY(node, struct fetch_entry, due_node);
+        if (entry->was_left_out && session->incremental &&
+            left_out++ * FILES_PER_LOG >= files_max) {
+            skipped++;
+            continue;
+        }
         is_sorted = is_sorted && entry->position > position;
         position = entry->position;
         fetch->results[fetch->count++] = (struct fetch_result){
             .entry = entry, .rank = rank_of(entry), .read_at = BROKER_READ_AT_LEADER};
     }
-    ASSERT(fetch->count == session->due_count);
+    ASSERT(fetch->count + skipped == session->due_count);
     if (!session->incremental && !is_sorted) {
         qsort(fetch->results, fetch->count, sizeof *fetch->results, compare_positions);
     }
+    return skipped > 0;
 }
 
 void fetch_order_prefetch(const struct fetch *fetch, enum fetch_rank rank, size_t index)
@@ -103,10 +115,13 @@ bool fetch_order_is_full(const struct fetch *fetch, const struct fetch_pass *pas
  */
 bool fetch_order_lacks_files(const struct fetch *fetch, const struct fetch_pass *pass)
 {
-    enum { FILES_PER_LOG = 2 }; /* a segment and its index */
-    return (fetch_is_follower(fetch) || fetch->session->incremental) &&
-           pass->logs * FILES_PER_LOG >= broker_replicas_files_max(fetch->broker) &&
-           broker_replicas_lack_files(fetch->broker);
+    if (!broker_replicas_lack_files(fetch->broker) ||
+        !(fetch_is_follower(fetch) || fetch->session->incremental)) {
+        return false;
+    }
+    /* The next request may end this one before its lookups have, as while a follower starts. */
+    return pass->logs * FILES_PER_LOG >= broker_replicas_files_max(fetch->broker) ||
+           (fetch->lookups_running > 0 && fetch_order_is_full(fetch, pass));
 }
 
 int32_t fetch_reachable_min_bytes(const struct fetch *fetch, int32_t min_bytes)

@@ -581,8 +581,12 @@ START_TEST(with_more_logs_than_open_files_partitions_take_turns_without_a_wait)
     memset(t.has_moved, true, sizeof t.has_moved);
     for (int round = 1; round <= ROUNDS; round++) {
         for (int i = 0; i < QUIET / SERVED; i++) {
+            t.visits = 0;
             fetch();
             ck_assert_int_eq(t.batches, SERVED);
+            if (round > 1) { /* those that it serves, and those that it has just served */
+                ck_assert_int_le(t.visits, 2 * 2 * SERVED);
+            }
         }
         for (int i = 0; i < QUIET; i++) {
             ck_assert_int_eq(t.positions[i], round);
