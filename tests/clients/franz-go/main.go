@@ -198,6 +198,7 @@ func main() {
 		drive(newDriven(os.Args[2], os.Args[3]))
 		return
 	}
+	soak(applications)
 	if len(os.Args) == 5 {
 		share(os.Args[1], os.Args[2], os.Args[3], os.Args[4])
 		return

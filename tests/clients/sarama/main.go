@@ -220,6 +220,7 @@ func main() {
 		drive(newDriven(os.Args[2], os.Args[3]))
 		return
 	}
+	soak(applications)
 	if all := ways(); all != nil {
 		tryAll(all, secured)
 		return

@@ -1,0 +1,26 @@
+// kafka-go in the soak. It has neither an idempotent producer nor transactions.
+package main
+
+import (
+	"context"
+
+	"github.com/segmentio/kafka-go"
+)
+
+func member(ctx context.Context, servers []string, group string, read func([]byte)) error {
+	reader := kafka.NewReader(kafka.ReaderConfig{
+		Brokers: servers, GroupID: group, Topic: "feed", IsolationLevel: kafka.ReadCommitted})
+	defer reader.Close()
+	for ctx.Err() == nil {
+		if m, err := reader.FetchMessage(ctx); err == nil {
+			read(m.Value)
+			reader.CommitMessages(ctx, m) // after a failure the next commit covers it
+		}
+	}
+	return nil
+}
+
+func main() {
+	soak(soakLibrary{member: member})
+	check(false, "usage: soak SERVERS NAME all|group")
+}

@@ -1,0 +1,215 @@
+"""The applications of soak.py, for the libraries in Python: LIBRARY soak SERVERS NAME all|group."""
+import asyncio
+import contextlib
+import importlib
+import itertools
+import os
+import sys
+import threading
+import time
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+LIBRARY, _, SERVERS, NAME, WHICH = sys.argv[1:]
+library: Any = importlib.import_module(LIBRARY)
+
+
+class Confluent:
+    """A producer and a consumer, each of which exists once it has been opened."""
+
+    producer: Any = None
+    consumer: Any = None
+
+    def open_producer(self, transactional_id: str | None) -> None:
+        self.producer = library.Producer({
+            "bootstrap.servers": SERVERS, "enable.idempotence": True, "log_level": 0,
+            **({"transactional.id": transactional_id} if transactional_id else {})})
+        if transactional_id:
+            self.producer.init_transactions(60)
+
+    def open_consumer(self, group: str, commits: bool) -> None:
+        self.consumer = library.Consumer({"bootstrap.servers": SERVERS, "group.id": group,
+                                          "enable.auto.commit": commits, "log_level": 0})
+        self.consumer.subscribe(["feed"])
+
+    def send(self, topic: str, value: bytes, waits: bool) -> None:
+        errors: list[Any] = []
+        self.producer.produce(topic, value, value, on_delivery=lambda e, _: errors.append(e))
+        while waits and not errors:
+            self.producer.poll(1)
+        if errors and errors[0]:
+            raise library.KafkaException(errors[0])
+
+    def transaction(self, verb: str) -> None:
+        while True:
+            try:
+                getattr(self.producer, f"{verb}_transaction")(*([] if verb == "begin" else [10]))
+                return
+            except library.KafkaException as error:
+                if not error.args[0].retriable():
+                    raise
+
+    def poll(self) -> list[bytes]:
+        """Not consume(), which drops the records that it has gathered before a rebalance."""
+        message = self.consumer.poll(1)
+        return [message.value()] if message is not None and not message.error() else []
+
+    def send_offsets(self, _: str) -> None:
+        self.producer.send_offsets_to_transaction(self.consumer.position(self.consumer.assignment()),
+                                                  self.consumer.consumer_group_metadata(), 60)
+
+    def close(self) -> None:
+        if self.consumer is not None:
+            self.consumer.close()
+
+
+class KafkaPython(Confluent):
+    def open_producer(self, transactional_id: str | None) -> None:
+        self.producer = library.KafkaProducer(bootstrap_servers=SERVERS, enable_idempotence=True,
+                                              transactional_id=transactional_id)
+        if transactional_id:
+            self.producer.init_transactions()
+
+    def open_consumer(self, group: str, commits: bool) -> None:
+        self.consumer = library.KafkaConsumer("feed", bootstrap_servers=SERVERS, group_id=group,
+                                              enable_auto_commit=commits,
+                                              isolation_level="read_committed")
+
+    def send(self, topic: str, value: bytes, waits: bool) -> None:
+        sent = self.producer.send(topic, value, value)
+        if waits:
+            sent.get()
+
+    def transaction(self, verb: str) -> None:
+        getattr(self.producer, f"{verb}_transaction")()
+
+    def poll(self) -> list[bytes]:
+        self.polled = self.consumer.poll(1000)
+        return [record.value for records in self.polled.values() for record in records]
+
+    def send_offsets(self, group: str) -> None:
+        self.producer.send_offsets_to_transaction(
+            {partition: library.OffsetAndMetadata(records[-1].offset + 1, "", -1)
+             for partition, records in self.polled.items()}, group)
+
+    def close(self) -> None:
+        super().close()
+        if self.producer is not None:
+            self.producer.close(10)
+
+
+class Aiokafka(Confluent):
+    loop = asyncio.new_event_loop()
+
+    def run(self, call: Any) -> Any:
+        return asyncio.run_coroutine_threadsafe(call, self.loop).result()
+
+    def open_producer(self, transactional_id: str | None) -> None:
+        async def start() -> None:
+            self.producer = library.AIOKafkaProducer(
+                bootstrap_servers=SERVERS, enable_idempotence=True, transactional_id=transactional_id)
+            await self.producer.start()
+        self.run(start())
+
+    def open_consumer(self, group: str, commits: bool) -> None:
+        async def start() -> None:
+            self.consumer = library.AIOKafkaConsumer(
+                "feed", bootstrap_servers=SERVERS, group_id=group, enable_auto_commit=commits,
+                isolation_level="read_committed")
+            await self.consumer.start()
+        self.run(start())
+
+    def send(self, topic: str, value: bytes, waits: bool) -> None:
+        self.run((self.producer.send_and_wait if waits else self.producer.send)(topic, value, value))
+
+    def transaction(self, verb: str) -> None:
+        self.run(getattr(self.producer, f"{verb}_transaction")())
+
+    def poll(self) -> list[bytes]:
+        self.polled = self.run(self.consumer.getmany(timeout_ms=1000))
+        return [record.value for records in self.polled.values() for record in records]
+
+    def send_offsets(self, group: str) -> None:
+        self.run(self.producer.send_offsets_to_transaction(
+            {partition: records[-1].offset + 1 for partition, records in self.polled.items()}, group))
+
+    def close(self) -> None:
+        for client in self.consumer, self.producer:
+            if client is not None:
+                self.run(client.stop())
+
+
+def say(*words: object) -> None:
+    os.write(1, " ".join(map(str, words)).replace("\n", " ").encode() + b"\n")
+
+
+def plain(client: Confluent, life: str) -> None:
+    client.open_producer(None)
+    for n in itertools.count():
+        client.send(NAME, f"{life}.{n}".encode(), True)
+        say("sent", f"{life}.{n}")
+        time.sleep(0.7)
+
+
+def transactions(transactional_id: str, client: Confluent, life: str) -> None:
+    client.open_producer(transactional_id)
+    for n in itertools.count():
+        commits = n % 3 != 2
+        prefix = f"{'' if commits else 'aborted-'}{life}.{n}"
+        client.transaction("begin")
+        try:
+            client.send(NAME, f"{prefix}.0".encode(), False)
+            time.sleep(0.7)
+            client.send(NAME, f"{prefix}.1".encode(), False)
+            if commits:
+                client.transaction("commit")
+                say("sent", f"{prefix}.0", f"{prefix}.1")
+        except Exception:
+            commits = False
+        if not commits:
+            client.transaction("abort")
+        time.sleep(0.7)
+
+
+def member(seconds: int, client: Confluent, life: str) -> None:
+    client.open_consumer(NAME, True)
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        for value in client.poll():
+            say("read", life, value.decode())
+
+
+def copier(client: Confluent, _: str) -> None:
+    client.open_producer(f"{NAME}-copier")
+    client.open_consumer(f"{NAME}-copier", False)
+    end = time.monotonic() + 41
+    while time.monotonic() < end:
+        if values := client.poll():
+            client.transaction("begin")
+            for value in values:
+                client.send(f"{NAME}-copy", value, False)
+            client.send_offsets(f"{NAME}-copier")
+            client.transaction("commit")
+
+
+def for_ever(app: str, run: Callable[[Confluent, str], None]) -> None:
+    for life in itertools.count():
+        client = {"confluent_kafka": Confluent, "kafka": KafkaPython, "aiokafka": Aiokafka}[LIBRARY]()
+        try:
+            run(client, f"{app}.{life}")
+        except Exception as error:
+            say("fatal", app, repr(error))
+        with contextlib.suppress(Exception):
+            client.close()
+        time.sleep(2)
+
+
+APPLICATIONS: dict[str, Callable[[Confluent, str], None]] = {
+    "member-a": partial(member, 23), "member-b": partial(member, 31), "plain": plain,
+    "txn-a": partial(transactions, f"{NAME}-a"), "txn-b": partial(transactions, f"{NAME}-b"),
+    "copier": copier}
+for each in APPLICATIONS.items():
+    if WHICH == "all" or each[0].startswith("member"):
+        threading.Thread(target=for_ever, args=each).start()
+Aiokafka.loop.run_forever()

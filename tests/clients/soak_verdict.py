@@ -1,0 +1,200 @@
+"""What the applications of soak.py have reported, and what that says about their libraries.
+
+A program prints `sent VALUE…` for what was acknowledged or committed, `read MEMBER VALUE`, and
+`fatal APPLICATION TEXT` when it must replace its client. A value is unique. It begins with
+"aborted-" if its transaction was never asked to commit."""
+import itertools
+import re
+import subprocess
+import threading
+import time
+from collections import Counter, defaultdict
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import IO
+
+FIRST_PARTITIONS = 2
+STALL_MAX_S = 20
+COLUMNS = ("lost", "skipped", "repeated", "aborted")
+
+# The faults of compatibility.md that only the library can fix.
+SKIPS_AT_CLOSE = {"librdkafka-2.0", "librdkafka-2.16"}
+IGNORES_ABORTS = {"kafka-go"}
+REJOINS_AT_LEADER_MOVES = {"kafkajs"}
+HAS_NO_PRODUCER = {"kafka-go"}
+
+
+class Log:
+    """What the reference consumer has read."""
+
+    def __init__(self) -> None:
+        self.values: dict[str, list[str]] = defaultdict(list)  # by topic
+        self.feed: dict[int, list[tuple[str, float]]] = defaultdict(list)  # by partition
+        self.began = 0.0  # the faults
+
+    def add(self, topic: str, partition: int, value: str) -> None:
+        if value != "overwritten":
+            self.values[topic].append(value)
+            if topic == "feed":
+                self.feed[partition].append((value, time.time()))
+
+
+class Application:
+    """The running program of one library."""
+
+    def __init__(self, library: str, group: str, output: IO[str],
+                 process: subprocess.Popen[str]) -> None:
+        self.library, self.group, self.process = library, group, process
+        self.produces = group == library and library not in HAS_NO_PRODUCER
+        self.sent: list[str] = []
+        self.sent_before_end: set[str] = set()
+        self.reads: list[tuple[str, str]] = []  # member and value
+        self.first_read: dict[str, float] = {}
+        self.fatal: list[str] = []
+        threading.Thread(target=self.listen, args=[output], daemon=True).start()
+
+    def listen(self, output: IO[str]) -> None:
+        assert self.process.stdout is not None
+        for line in self.process.stdout:
+            print(f"{time.time():.3f} {line}", end="", file=output, flush=True)
+            kind, *words = line.replace('"', "").split() or [""]
+            if kind == "sent":
+                self.sent += words
+            elif kind == "read" and len(words) == 2:
+                self.reads.append((words[0], words[1]))
+                self.first_read.setdefault(words[1], time.time())
+            elif kind == "fatal":
+                self.fatal.append(" ".join(words))
+
+    def has_begun(self, log: Log) -> bool:
+        writers = {value.split(".")[0] for value in self.sent}
+        return bool(self.reads) and (not self.produces or (
+            len(writers) == 3 and bool(log.values[f"{self.library}-copy"])))
+
+    def stop(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+
+def is_caught_up(app: Application, log: Log) -> bool:
+    ends = {records[-1][0] for records in list(log.feed.values())}
+    return ends <= set(app.first_read) and (not app.produces or (
+        ends <= set(log.values[f"{app.library}-copy"])
+        and app.sent_before_end <= set(log.values[app.library])))
+
+
+@dataclass
+class Verdict:
+    library: str
+    records: int = 0  # that its group and its copier had to read, and that it has written
+    counts: Counter[str] = field(default_factory=Counter)
+    stall_s: float = 0
+    brokers_stall_s: float = 0  # the longest that excuses() does not explain
+    faults: list[str] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+
+    def count(self, column: str, where: str, values: list[str], is_excused: bool = False) -> None:
+        if values:
+            self.counts[column] += len(values)
+            (self.notes if is_excused else self.faults).append(
+                f"{where}: {len(values)} {column}, as {' '.join(values[:3])}")
+
+
+def aborted_of(values: list[str]) -> list[str]:
+    return sorted({value for value in values if value.startswith("aborted-")})
+
+
+def repeated_of(values: list[str]) -> list[str]:
+    return [value for value, times in Counter(values).items() if times > 1]
+
+
+def gaps(log: Log, read: set[str]) -> list[tuple[str | None, list[str], bool]]:
+    """Each run of unread records of the feed: the record before it, and whether none follows."""
+    found = []
+    for records in list(log.feed.values()):
+        before = None
+        for is_read, run in itertools.groupby((value for value, _ in records), read.__contains__):
+            values = list(run)
+            if not is_read:
+                found.append((before, values, values[-1] == records[-1][0]))
+            before = values[-1]
+    return found
+
+
+def judge_group(verdict: Verdict, app: Application, log: Log) -> None:
+    partitions = {value: p for p, records in list(log.feed.items()) for value, _ in records}
+    last_of_members = set({(member, partitions.get(value)): value
+                           for member, value in app.reads}.values())
+    for before, values, _ in gaps(log, set(app.first_read)):
+        verdict.count("skipped", app.group, values,
+                      app.library in SKIPS_AT_CLOSE and before in last_of_members)
+    verdict.count("aborted", app.group, aborted_of(list(app.first_read)),
+                  app.library in IGNORES_ABORTS)
+    verdict.counts["fatal"] += len(app.fatal)
+    verdict.notes += [f"{times} times: {text}" for text, times in
+                      Counter(re.sub(r"\d+", "N", text)[:200] for text in app.fatal).items()]
+    if app.process.poll() is not None:
+        verdict.counts["fatal"] += 1
+        verdict.faults.append(f"{app.group}: the program has ended")
+
+
+def judge_writes(verdict: Verdict, app: Application, log: Log) -> None:
+    written, copied = list(log.values[app.library]), list(log.values[f"{app.library}-copy"])
+    verdict.count("lost", "producers", sorted(app.sent_before_end - set(written)))
+    verdict.count("repeated", "producers", repeated_of(written))
+    verdict.count("aborted", "producers", aborted_of(written))
+    verdict.count("repeated", "copier", repeated_of(copied))
+    verdict.count("aborted", "copier", aborted_of(copied))
+    for _, values, is_last in gaps(log, set(copied)):
+        verdict.count("behind" if is_last else "skipped", "copier", values)
+
+
+def excuses(app: Application, broker_logs: str) -> list[float]:
+    """The times until which the group did not wait for a broker: the ends of the sessions of
+    members whose LeaveGroup had reached no coordinator, and the rebalances that its leader began
+    without a change in the group."""
+    events = re.findall(rf"^(\S+)Z +\w+ +group: ([a-z ]+) group={re.escape(app.group)} (.*)",
+                        broker_logs, re.MULTILINE)
+    left = {rest.split()[0] for _, event, rest in events if event == "member leaves"}
+    return [datetime.fromisoformat(when + "+00:00").timestamp() for when, event, rest in events
+            if (event in ("member expired", "member did not rejoin") and rest not in left)
+            or (app.library in REJOINS_AT_LEADER_MOVES and "the leader rejoins" in rest)]
+
+
+def judge_stalls(verdict: Verdict, app: Application, log: Log, broker_logs: str) -> None:
+    """A stall is the time by which the group reads a record later than the reference. A library
+    finds added partitions when it likes, so they do not count."""
+    excused = excuses(app, broker_logs)
+    for value, since in itertools.chain(*(log.feed[p] for p in range(FIRST_PARTITIONS))):
+        until = app.first_read.get(value, 0)
+        if since >= log.began:
+            verdict.stall_s = max(verdict.stall_s, until - since)
+            start = max([since, *(when for when in excused if when <= until)])
+            verdict.brokers_stall_s = max(verdict.brokers_stall_s, until - start)
+    if verdict.brokers_stall_s > STALL_MAX_S:
+        verdict.faults.append(f"{app.group}: stalled for {verdict.brokers_stall_s:.0f} s")
+
+
+def judge(app: Application, late: Application, log: Log, broker_logs: str) -> Verdict:
+    verdict = Verdict(app.library, len(app.sent_before_end))
+    judge_group(verdict, app, log)
+    judge_group(verdict, late, log)
+    judge_stalls(verdict, app, log, broker_logs)
+    verdict.counts["read again"] = len(repeated_of(
+        [value for _, value in app.reads if value.startswith("feed.")]))
+    if app.produces:
+        judge_writes(verdict, app, log)
+    verdict.notes.insert(0, f"{len(log.values['feed'])} records to read, {verdict.records} written")
+    return verdict
+
+
+def print_table(verdicts: list[Verdict]) -> None:
+    columns = (*COLUMNS, "fatal", "behind", "read again")
+    print(f"{'':16}", *(f"{column:>10}" for column in (*columns, "stall", "of broker")))
+    for v in verdicts:
+        print(f"{v.library:16}", *(f"{v.counts[column]:10}" for column in columns),
+              f"{v.stall_s:8.0f} s {v.brokers_stall_s:8.0f} s")
+    for v in verdicts:
+        print("FAIL    " if v.faults else "ok      ", v.library)
+        for line in v.faults + [f"({note})" for note in v.notes]:
+            print(f"    | {line}")
