@@ -4,6 +4,7 @@
 
 #include "broker/api/fetch_private.h"
 #include "broker/clients/client.h"
+#include "broker/replica/log/damage.h"
 #include "broker/tiered/read.h"
 #include "store/log/placeholders.h"
 
@@ -50,6 +51,7 @@ void fetch_replace_empty(const struct fetch *fetch, struct fetch_result *result)
 struct ranked_txn {
     int64_t rank; /* the offset of its first batch in the piece */
     struct store_aborted_txn txn;
+    struct ranked_txn *next; /* of the same producer, if that needs the headers too */
 };
 
 static int compare_ranks(const void *a, const void *b)
@@ -64,17 +66,21 @@ static int compare_ranks(const void *a, const void *b)
 static bool rank_by_batch(void *arg, const struct store_batch *batch)
 {
     struct map *unseen = arg;
-    struct ranked_txn *first =
-        batch->record_count > 0 ? map_remove(unseen, MAP_KEY(batch->producer_id)) : NULL;
-    if (first != NULL) {
+    struct ranked_txn *first = map_get(unseen, MAP_KEY(batch->producer_id));
+    if (first != NULL && batch->record_count > 0 && batch->base_offset >= first->txn.first_offset) {
         first->rank = batch->base_offset;
+        map_remove(unseen, MAP_KEY(batch->producer_id));
+        if (first->next != NULL) {
+            map_put(unseen, MAP_KEY(first->next->txn.producer_id), first->next);
+        }
     }
     return unseen->count > 0;
 }
 
 /* KafkaJS does not sort the list, and takes at most one entry for each record. So it needs them in
- * the order of their first batches in the piece. For a transaction that began before the piece only
- * the headers tell that. They are cached, since the piece has just been verified or appended. */
+ * the order of their first batches in the piece. Only the headers tell that if a transaction began
+ * before the piece, or if compaction may have left only its marker. They are cached, since the
+ * piece has just been verified or appended. */
 void fetch_sort_aborted(const struct fetch *fetch, struct fetch_result *result)
 {
     struct store_aborted_txn *txns = (void *)result->aborted.data;
@@ -85,11 +91,12 @@ void fetch_sort_aborted(const struct fetch *fetch, struct fetch_result *result)
     bool sorts = broker_client_has(fetch->broker, fetch->req->conn, HABIT_SORTS_ABORTED);
     struct ranked_txn *ranked = ARENA_ARRAY(&fetch->req->arena, count, struct ranked_txn);
     struct map unseen = {0};
-    for (size_t i = count; i-- > 0;) { /* a producer's first transaction replaces its later ones */
-        ranked[i] = (struct ranked_txn){txns[i].first_offset, txns[i]};
-        if (!sorts && txns[i].first_offset < result->read.base_offset) {
+    bool is_gapless = replica_is_gapless(result->replica);
+    for (size_t i = count; i-- > 0;) { /* so that the map has each producer's first one */
+        ranked[i] = (struct ranked_txn){.rank = txns[i].first_offset, .txn = txns[i]};
+        if (!sorts && (!is_gapless || txns[i].first_offset < result->read.base_offset)) {
             ranked[i].rank = INT64_MAX;
-            map_put(&unseen, MAP_KEY(txns[i].producer_id), &ranked[i]);
+            ranked[i].next = map_put(&unseen, MAP_KEY(txns[i].producer_id), &ranked[i]);
         }
     }
     if (unseen.count > 0) {

@@ -125,8 +125,8 @@ def judge_group(verdict: Verdict, app: Application, log: Log) -> None:
     partitions = {value: p for p, records in list(log.feed.items()) for value, _ in records}
     last_of_members = set({(member, partitions.get(value)): value
                            for member, value in app.reads}.values())
-    for before, values, _ in gaps(log, set(app.first_read)):
-        verdict.count("skipped", app.group, values,
+    for before, values, is_last in gaps(log, set(app.first_read)):
+        verdict.count("behind" if is_last else "skipped", app.group, values,
                       app.library in SKIPS_AT_CLOSE and before in last_of_members)
     verdict.count("aborted", app.group, aborted_of(list(app.first_read)),
                   app.library in IGNORES_ABORTS)

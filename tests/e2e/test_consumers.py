@@ -84,6 +84,24 @@ def aborted_transactions_are_listed_as_they_are_met(cluster: Cluster) -> None:
         assert [each["FirstOffset"] for each in listed] == [0, 1, 2], listed
 
 
+@case
+def so_are_those_of_which_compaction_has_left_the_markers(cluster: Cluster) -> None:
+    """KafkaJS would miss a marker, and drop its producer's later records."""
+    topic = new_topic(cluster, "markers", replicas=1, cleanup_policy="compact", **QUICK)
+    for _ in range(2):
+        for producer in reversed([begin(cluster, topic, f"{topic}-{n}") for n in range(2)]):
+            producer.abort_transaction(60)
+    with leader(cluster, topic) as broker:
+        def is_compacted() -> bool:
+            produce_all(cluster, topic, [{"key": b"filler"}])
+            kept = [b for b in fetch(broker, KAFKAJS, topic, 0)[0] if b.records and b.producer >= 0]
+            return [batch.is_marker for batch in kept] == [True] * 4
+        wait_for(is_compacted, 60, "only the markers are left")
+        batches, partition = fetch(broker, KAFKAJS, topic, 0)
+        assert [each["ProducerId"] for each in partition["AbortedTransactions"]] == [
+            batch.producer for batch in batches if batch.is_marker], (batches, partition)
+
+
 def write_keys(cluster: Cluster, topic: str, keys: list[bytes | None]) -> None:
     """One idempotent producer writes a batch for each."""
     produce_all(cluster, topic, [{"key": key, "value": b"v"} for key in keys],

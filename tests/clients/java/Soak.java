@@ -45,7 +45,8 @@ public class Soak {
     static KafkaConsumer<String, String> consumer(String group, boolean commits) {
         var consumer = new KafkaConsumer<>(
             Map.<String, Object>of("bootstrap.servers", servers, "group.id", group,
-                                   "isolation.level", "read_committed", "enable.auto.commit", commits),
+                                   "isolation.level", "read_committed",
+                                   "enable.auto.commit", commits),
             new StringDeserializer(), new StringDeserializer());
         consumer.subscribe(List.of("feed"));
         return consumer;
@@ -100,7 +101,8 @@ public class Soak {
 
     static void copier(String life) {
         long end = System.nanoTime() + 41_000_000_000L;
-        try (var producer = producer(name + "-copier"); var consumer = consumer(name + "-copier", false)) {
+        try (var producer = producer(name + "-copier");
+             var consumer = consumer(name + "-copier", false)) {
             producer.initTransactions();
             while (System.nanoTime() < end) {
                 ConsumerRecords<String, String> records = consumer.poll(Duration.ofSeconds(1));

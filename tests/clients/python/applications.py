@@ -56,8 +56,9 @@ class Confluent:
         return [message.value()] if message is not None and not message.error() else []
 
     def send_offsets(self, _: str) -> None:
-        self.producer.send_offsets_to_transaction(self.consumer.position(self.consumer.assignment()),
-                                                  self.consumer.consumer_group_metadata(), 60)
+        self.producer.send_offsets_to_transaction(
+            self.consumer.position(self.consumer.assignment()),
+            self.consumer.consumer_group_metadata(), 60)
 
     def close(self) -> None:
         if self.consumer is not None:
@@ -108,7 +109,8 @@ class Aiokafka(Confluent):
     def open_producer(self, transactional_id: str | None) -> None:
         async def start() -> None:
             self.producer = library.AIOKafkaProducer(
-                bootstrap_servers=SERVERS, enable_idempotence=True, transactional_id=transactional_id)
+                bootstrap_servers=SERVERS, enable_idempotence=True,
+                transactional_id=transactional_id)
             await self.producer.start()
         self.run(start())
 
@@ -121,7 +123,8 @@ class Aiokafka(Confluent):
         self.run(start())
 
     def send(self, topic: str, value: bytes, waits: bool) -> None:
-        self.run((self.producer.send_and_wait if waits else self.producer.send)(topic, value, value))
+        send = self.producer.send_and_wait if waits else self.producer.send
+        self.run(send(topic, value, value))
 
     def transaction(self, verb: str) -> None:
         self.run(getattr(self.producer, f"{verb}_transaction")())
@@ -132,12 +135,16 @@ class Aiokafka(Confluent):
 
     def send_offsets(self, group: str) -> None:
         self.run(self.producer.send_offsets_to_transaction(
-            {partition: records[-1].offset + 1 for partition, records in self.polled.items()}, group))
+            {partition: records[-1].offset + 1 for partition, records in self.polled.items()},
+            group))
 
     def close(self) -> None:
         for client in self.consumer, self.producer:
             if client is not None:
                 self.run(client.stop())
+
+
+CLIENTS = {"confluent_kafka": Confluent, "kafka": KafkaPython, "aiokafka": Aiokafka}
 
 
 def say(*words: object) -> None:
@@ -195,7 +202,7 @@ def copier(client: Confluent, _: str) -> None:
 
 def for_ever(app: str, run: Callable[[Confluent, str], None]) -> None:
     for life in itertools.count():
-        client = {"confluent_kafka": Confluent, "kafka": KafkaPython, "aiokafka": Aiokafka}[LIBRARY]()
+        client = CLIENTS[LIBRARY]()
         try:
             run(client, f"{app}.{life}")
         except Exception as error:
