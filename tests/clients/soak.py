@@ -2,6 +2,7 @@
 """Every library runs ordinary applications while leaders and coordinators move, brokers restart,
 and a topic grows and is compacted. See README.md here."""
 import argparse
+import importlib
 import itertools
 import os
 import random
@@ -14,7 +15,6 @@ from typing import Any
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
-import run
 from ends import finish
 from nodes import APACHE, Nodes, fetch_jars
 from soak_verdict import FIRST_PARTITIONS, Application, Log, is_caught_up, judge, print_table
@@ -22,6 +22,8 @@ from soak_verdict import FIRST_PARTITIONS, Application, Log, is_caught_up, judge
 from lib import DIR, Cluster, Error, wait_for  # isort: skip
 from probes import errors  # isort: skip
 from wire import Connection  # isort: skip
+
+run: Any = importlib.import_module("run")  # of this folder; mypy would take tests/run.py
 
 KAFKA = "4.4.0"
 ROUND_S = 75  # longer than a session, which begins again at each move of its coordinator
@@ -128,8 +130,9 @@ class Feed:
 
     def __init__(self, site: Site, log: Log) -> None:
         self.site, self.log = site, log
-        self.config = {"bootstrap.servers": site.servers, "log_level": 0, "linger.ms": 0,
-                       "enable.idempotence": True, "topic.metadata.refresh.interval.ms": 2000}
+        self.config: dict[str, Any] = {
+            "bootstrap.servers": site.servers, "log_level": 0, "linger.ms": 0,
+            "enable.idempotence": True, "topic.metadata.refresh.interval.ms": 2000}
         self.partitions = FIRST_PARTITIONS
         self.serial = itertools.count()
         self.writes = self.reads = True

@@ -110,7 +110,7 @@ def repeated_of(values: list[str]) -> list[str]:
 
 def gaps(log: Log, read: set[str]) -> list[tuple[str | None, list[str], bool]]:
     """Each run of unread records of the feed: the record before it, and whether none follows."""
-    found = []
+    found: list[tuple[str | None, list[str], bool]] = []
     for records in list(log.feed.values()):
         before = None
         for is_read, run in itertools.groupby((value for value, _ in records), read.__contains__):

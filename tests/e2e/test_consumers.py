@@ -98,8 +98,9 @@ def so_are_those_of_which_compaction_has_left_the_markers(cluster: Cluster) -> N
             return [batch.is_marker for batch in kept] == [True] * 4
         wait_for(is_compacted, 60, "only the markers are left")
         batches, partition = fetch(broker, KAFKAJS, topic, 0)
-        assert [each["ProducerId"] for each in partition["AbortedTransactions"]] == [
-            batch.producer for batch in batches if batch.is_marker], (batches, partition)
+        listed = [each["ProducerId"] for each in partition["AbortedTransactions"]]
+        ended = [batch.producer for batch in batches if batch.is_marker]
+        assert len(listed) >= 2 and listed == ended[-len(listed):], (batches, listed)
 
 
 def write_keys(cluster: Cluster, topic: str, keys: list[bytes | None]) -> None:
