@@ -124,7 +124,7 @@ PUBLIC = {
     "lib/remote": "remote.h",
     "lib/remote/upkeep": "verify.h rewrite.h notes.h",
     "lib/planner": ["plan.h"],
-    "lib/health": "exposure.h health.h outlook.h",
+    "lib/health": "health.h outlook.h exposure.h",
     "lib/health/survey": "survey.h",
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h",
                   "history.h", "scrub.h", "space.h"],

@@ -13,6 +13,7 @@ import subprocess
 import sys
 from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import NewTopic
@@ -42,6 +43,11 @@ class WeakSite(RollingSite):
     BROKERS = 5
     NEXT_IS = "which is safe now|with an outage"  # of the topics with one replica
 
+    @property
+    def cluster(self) -> Any:
+        """The site, for the helpers of lib.py and load.py."""
+        return self
+
     def image(self, machine: Machine) -> str:
         return f"{machine.dir}/disk.img"
 
@@ -58,7 +64,7 @@ class WeakSite(RollingSite):
             self.output(["losetup", "--detach", device], "")
 
     def create(self, name: str, replicas: list[int], **config: str) -> None:
-        client = admin(self)
+        client = admin(self.cluster)
         topic = NewTopic(name, 1, replica_assignment=[replicas], config=config)
         client.create_topics([topic], operation_timeout=DEADLINE_S)[name].result(DEADLINE_S)
         self.lasting.add(name)
@@ -110,20 +116,23 @@ class Ledger:
         return Consumer({"bootstrap.servers": self.site.bootstrap, "group.id": GROUP,
                          "log_level": 0})
 
+    def note(self, error: object, message: Any) -> None:
+        if error is None:
+            self.acked[message.topic()].add(message.value())
+
     def write(self) -> None:
         """A write may be refused."""
         producer = Producer({"bootstrap.servers": self.site.bootstrap, "acks": "all", "retries": 0,
                              "log_level": 0, "message.timeout.ms": 20000})
         for topic in [*TOPICS] * 20:
             self.count += 1
-            producer.produce(topic, f"{self.name} {self.count}", on_delivery=lambda error, message:
-                             error or self.acked[message.topic()].add(message.value()))
+            producer.produce(topic, f"{self.name} {self.count}", on_delivery=self.note)
         assert producer.flush(DEADLINE_S) == 0
 
     def losers(self) -> set[str]:
         self.site.start_nodes()
         found = {topic for topic, values in self.acked.items() if not values <= {
-            message.value() for message in read_all(self.site, topic).get(0, [])}}
+            message.value() for message in read_all(self.site.cluster, topic).get(0, [])}}
         consumer = self.consumer()
         offsets = committed_offsets(consumer, "one")
         consumer.close()
@@ -163,7 +172,7 @@ def start_a_late_replica(site: WeakSite, ledger: Ledger) -> None:
 
 def lose_a_disk(site: WeakSite, ledger: Ledger) -> None:
     """It is that of the last broker that runs."""
-    cluster_id = admin(site).list_topics(timeout=DEADLINE_S).cluster_id
+    cluster_id = admin(site.cluster).list_topics(timeout=DEADLINE_S).cluster_id
     for unit in site.brokers(1, 3, 4, 5):
         unit.stop()
     ledger.write()
@@ -205,7 +214,8 @@ def migrate(site: WeakSite) -> str:
 
 def harden(site: WeakSite, command: str) -> None:
     first = site.machines[0]
-    with without_a_failed_write(site, "one"), without_a_failed_write(site, "two"):
+    with without_a_failed_write(site.cluster, "one"), \
+            without_a_failed_write(site.cluster, "two"):
         said = first.shell(command, status=1)
     print(said, flush=True)
     [may_stop] = re.findall(r"`(craft may-stop ID [^`]*)`", said)
@@ -232,7 +242,7 @@ def check(release: str) -> None:
         site.create(OFFSETS, [2], **{"cleanup.policy": "compact"})
         for name, replicas in TOPICS.items():
             site.create(name, replicas)
-        with Load(site, rate=50):
+        with Load(site.cluster, rate=50):
             said = migrate(site)
         ending = said.partition("What is still exposed afterwards")[2]
         print(ending, flush=True)
@@ -245,7 +255,7 @@ def check(release: str) -> None:
             assert topics and all(cause in marks[topic] for topic in topics), (cause, topics, marks)
         site.while_stopped("rm -r lib/craft; mv saved/craft lib; mv saved/disk.img .")
 
-        with Load(site, rate=50):
+        with Load(site.cluster, rate=50):
             harden(site, command)
         site.craft("topic", "create", "new")
         site.lasting.add("new")
