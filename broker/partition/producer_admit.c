@@ -161,11 +161,12 @@ static bool is_second_copy(struct producers *ps, const struct producer_request *
 
 /* The partition has no batch of the producer. If the sequence is above 0, either the producer was
  * forgotten, or an earlier batch is still to come. After a retriable error a client sends its
- * oldest batch first. So the batch is refused once, and its second copy is stored. */
+ * oldest batch first. So the batch is refused once, and its second copy is stored. A client that
+ * rebuilds its batches sends no copy, and would lose records whenever it has been idle. */
 static enum err admit_first(struct producers *ps, const struct producer_request *rq)
 {
-    bool may_overtake =
-        rq->batch->first_sequence > 0 && rq->origin.retries && !is_second_copy(ps, rq);
+    bool sends_copy = rq->origin.retries && !rq->origin.may_rebuild;
+    bool may_overtake = rq->batch->first_sequence > 0 && sends_copy && !is_second_copy(ps, rq);
     if (rq->origin.needs_predecessor) {
         return ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
     }

@@ -27,10 +27,10 @@ class Writer:
             self.broker.call("ApiVersions", 3, ClientSoftwareName=software,
                              ClientSoftwareVersion="2")
 
-    def send(self, sequence: int, offset_delta: int = 0) -> int:
+    def send(self, sequence: int, offset_delta: int = 0, version: int = 10) -> int:
         batch = DefaultRecordBatchBuilder(2, 0, False, 7, 0, sequence, 1 << 20)
         batch.append(offset_delta, None, None, b"%d" % sequence, [])
-        response = self.broker.call("Produce", 10, Acks=-1, TimeoutMs=30000, TopicData=[
+        response = self.broker.call("Produce", version, Acks=-1, TimeoutMs=30000, TopicData=[
             {"Name": self.topic, "PartitionData": [{"Index": 0, "Records": bytes(batch.build())}]}])
         return int(response["Responses"][0]["PartitionResponses"][0]["ErrorCode"])
 
@@ -117,6 +117,15 @@ def a_forgotten_producer_begins_anywhere(cluster: Cluster) -> None:
     assert writer.send(0) == RETRY
     writer.make_leader()
     assert [writer.send(5), writer.send(5)] == [RETRY, Error.NONE]
+
+
+@case
+def a_forgotten_kafkajs_producer_is_not_refused(cluster: Cluster) -> None:
+    """Its retry spreads the records over the partitions anew, and so loses some."""
+    for software, version, error in (None, 7, Error.NONE), (None, 8, RETRY), ("sarama", 7, RETRY):
+        writer = Writer(cluster, software)
+        writer.make_leader()
+        assert writer.send(5, version=version) == error, (software, version)
 
 
 @case

@@ -19,7 +19,7 @@ enum {
     PRODUCE_TIMEOUT_MS = 3000,
     BACKOFF_MS = 100,
     LARGE_HALVINGS = 4,
-    VERSION_MIN = 7,
+    VERSION_MIN = 8, /* X-FORGOTTEN-PRODUCER: below it, an unknown client may overtake itself */
     VERSION_BY_ID = 13,
     BATCH_EPOCH_AT = 51,
     BATCH_SEQUENCE_AT = 53,
