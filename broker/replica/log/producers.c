@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "broker/replica/log/producer_limit.h"
 #include "broker/replica/log/txn.h"
+#include "proto/kafka/mirror.h"
 
 enum {
     PRODUCER_TAIL_MAX = 200000, /* bounds what is read again for the producers' state */
@@ -73,7 +74,8 @@ static enum err note(struct reading *r, const struct store_batch *batch, struct 
         struct replica_control control = {batch, bytes, used_ms(r, batch)};
         return replica_note_control(r->producers, r->log, &control);
     }
-    if (batch->last_offset < r->fresh_from) {
+    /* This puts off the expiry, to wait for retries. A mirrored producer sends none. */
+    if (batch->last_offset < r->fresh_from && !wire_producer_is_mirrored(batch->producer_id)) {
         r->producers->estimated_ms = r->now_ms;
     }
     if (batch->base_sequence >= 0) {

@@ -3,6 +3,7 @@
 #include "broker/clock.h"
 #include "broker/replica/log/producer_limit.h"
 #include "broker/replica/log/producers.h"
+#include "proto/kafka/mirror.h"
 #include "tests/lib/log_bench.h"
 #include "tests/lib/txn_batches.h"
 #include "tests/unit/broker/test_replica_fixture.h"
@@ -155,6 +156,20 @@ START_TEST(only_a_follower_that_catches_up_goes_by_timestamps)
     producers_expire(&f.r->producers, NEW_MS);
     ck_assert_ptr_null(producers_find(&f.r->producers, IDLE));
     ck_assert_ptr_nonnull(producers_find(&f.r->producers, BUSY));
+    fixture_stop(&f);
+}
+END_TEST
+
+/* A mirror copies batches all the time, and their producers send no retries here. */
+START_TEST(mirrored_batches_do_not_put_off_the_expiry)
+{
+    struct replica_fixture f;
+    fixture_start(&f, FIXTURE_OTHER, NULL);
+    f.r->producers.estimated_ms = 0;
+    replicate(&f, 0, wire_mirrored_producer(BUSY), 2);
+    ck_assert_int_eq(f.r->producers.estimated_ms, 0);
+    replicate(&f, 1, BUSY, 2);
+    ck_assert_int_gt(f.r->producers.estimated_ms, 0);
     fixture_stop(&f);
 }
 END_TEST
@@ -441,6 +456,7 @@ UNIT_MAIN("producer expiry", recent_and_transactional_producers_are_not_evicted,
           a_restart_does_not_make_a_producer_younger,
           a_tiered_log_knows_retries_of_batches_that_are_no_longer_local,
           only_a_follower_that_catches_up_goes_by_timestamps,
+          mirrored_batches_do_not_put_off_the_expiry,
           a_new_replica_of_a_compacted_log_takes_the_next_batch_of_an_expired_producer,
           so_does_a_broker_that_awaits_the_time_of_the_cluster,
           so_does_a_replica_that_finds_an_empty_batch_in_its_place,
