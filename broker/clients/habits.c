@@ -24,6 +24,7 @@ static const struct {
     {.version = "*rdkafka*", .habits = LIBRDKAFKA},
     {.name = "librdkafka", .version = "[2-9].*", .habits = LIBRDKAFKA_2},
     {.name = "confluent-kafka-go", .version = "[2-9].*", .habits = LIBRDKAFKA_2},
+    {.name = "confluent-kafka-dotnet", .version = "[2-9].*", .habits = LIBRDKAFKA_2},
     {.version = "*rdkafka-[2-9].*", .habits = LIBRDKAFKA_2},
     {.version = "*librdkafka-v[2-9].*", .habits = LIBRDKAFKA_2}, /* Karafka */
     {.name = "apache-kafka-java", .habits = HABIT_RETRIES_TXN_REQUESTS | READS_ANY_LOG},

@@ -30,6 +30,8 @@ START_TEST(librdkafka_is_known_in_its_bindings)
                  {"confluent-kafka-python", "2.16.0-rdkafka-2.16.0", true},
                  {"confluent-kafka-python", "2.0.0-rdkafka-1.9.2", false},
                  {"confluent-kafka-go", "2.3.0", true},
+                 {"confluent-kafka-dotnet", "2.3.0", true},
+                 {"confluent-kafka-dotnet", "1.9.2", false},
                  {"confluent-kafka-javascript", "1.0.0-librdkafka-2.6.1", true},
                  {"karafka", "v2.4.0-rdkafka-ruby-v0.15.1-librdkafka-v2.3.0", true},
                  {"karafka", "v2.0.0-rdkafka-ruby-v0.12.0-librdkafka-v1.9.0", false},
