@@ -39,6 +39,7 @@ DRAWN = ("--profile brief --time-limit 40 --final-time-limit 60 --rate 500 "
 # A test with --draw has a --seed of its own, for all tries: one that draws the features it needs.
 APPEND = "--workload append --nemesis kill,partition,pause"
 QUEUE = "--workload queue --nemesis= --rate 100 --time-limit 20"
+RESETS = "--workload txn --kinds reset --with aborts --time-limit 80"
 BLACKOUT = ("--nemesis blackout --kinds late-broker --rate 40 --time-limit 70 "
             "--set craft.unclean.recovery.wait.ms=5000")
 MISTAKES = {
@@ -127,8 +128,8 @@ MISTAKES = {
         "--workload append --nemesis= --with secure --rate 40 --time-limit 10",
     "jepsen/25-sweep-takes-listed-segments":
         "--workload append --nemesis= --with tiered --rate 40 --time-limit 20",
-    "jepsen/26-reused-sequence-is-a-retry": "--workload txn --nemesis mute --kinds reset",
-    "jepsen/27-late-end-ends-the-next-transaction": "--workload txn --nemesis late --kinds reset",
+    "jepsen/26-reused-sequence-is-a-retry": f"{RESETS} --nemesis mute",
+    "jepsen/27-late-end-ends-the-next-transaction": f"{RESETS} --nemesis late",
     "jepsen/28-abort-of-nothing-is-fatal": "--workload txn --nemesis move,mute --time-limit 20",
 }
 # Those that count as found only by this anomaly, a regular expression.

@@ -101,7 +101,8 @@ class Row:
             ["INVALID: see below"] * self.has_failed_otherwise
         doubt = "" if all(one.is_read for one in self.summaries) else " or more"
         return [self.title, f"{self.total('written'):,}",
-                *(f"{self.total(name):,}{doubt}"
+                *("-" if name == "skipped" and self.has_transactions else
+                  f"{self.total(name):,}{doubt}"
                   for name in ("lost", "duplicated", "skipped", "aborted_read")),
                 f"{outage_s:.1f} s" if outage_s else "none", "; ".join(remedies)]
 
@@ -129,11 +130,12 @@ def rows_of(shape: Shape) -> list[Row]:
 
 def changes_of(row: Row, arguments: argparse.Namespace) -> dict[str, Any]:
     """The arguments that a row's test has of its own. A late request does harm only if it arrives
-    during a transaction, so these come more often, and every second one is aborted."""
+    during a transaction, so these come more often, and every second one is aborted. A group
+    would spend that time on rebalances."""
     if not row.has_transactions:
         return {}
     return {"workload": ["txn"], "features": [*arguments.features, "aborts"],
-            "rate": arguments.rate * 4}
+            "rate": arguments.rate * 4, "subscribe": False}
 
 
 NAMES = [row.name for row in rows_of(Shape(BROKERS, 0))]

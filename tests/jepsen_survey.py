@@ -48,8 +48,8 @@ def loses_nothing(words: list[str], names: Iterable[str]) -> None:
     assert status == 0, rows
     for row in rows.values():
         summary, = row["summaries"]
-        assert summary["written"] and summary["lost"] == summary["skipped"] == 0, row
-        assert summary["aborted_read"] == 0, row
+        assert summary["written"] and summary["lost"] == summary["aborted_read"] == 0, row
+        assert summary["skipped"] == (None if row["has_transactions"] else 0), row
 
 
 def expect(options: str, losing: dict[str, set[str]], safe: str = "") -> None:
