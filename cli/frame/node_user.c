@@ -28,6 +28,13 @@ static bool become(const struct stat *owner)
            setegid(user == NULL ? owner->st_gid : user->pw_gid) == 0 && seteuid(owner->st_uid) == 0;
 }
 
+/* A user who cannot read meta.properties does not run the node, whoever owns the lock file. */
+static bool could_run_node(const char *nearest_dir, const char *meta)
+{
+    return faccessat(AT_FDCWD, nearest_dir, W_OK | X_OK, AT_EACCESS) == 0 &&
+           (faccessat(AT_FDCWD, meta, R_OK, AT_EACCESS) == 0 || errno == ENOENT);
+}
+
 bool node_user_act_in(struct cli *cli, const char *dir)
 {
     if (getuid() == 0 && geteuid() != 0) {
@@ -44,15 +51,16 @@ bool node_user_act_in(struct cli *cli, const char *dir)
         }
         path = dirname(path);
     }
+    const char *meta = arena_printf(&cli->arena, "%s/" STORE_META_FILE, dir);
     struct stat owner;
     if (lstat(arena_printf(&cli->arena, "%s/" STORE_LOCK_FILE, dir), &owner) != 0 &&
-        lstat(arena_printf(&cli->arena, "%s/" STORE_META_FILE, dir), &owner) != 0) {
+        lstat(meta, &owner) != 0) {
         owner = nearest;
     }
     if (owner.st_uid == 0) {
         return nearest.st_uid == 0;
     }
-    if (become(&owner) && faccessat(AT_FDCWD, path, W_OK | X_OK, AT_EACCESS) == 0) {
+    if (become(&owner) && could_run_node(path, meta)) {
         return true;
     }
     cli_say(cli, "note: cannot act as user %u in %s: %s. New files there belong to root",

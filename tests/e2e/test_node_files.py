@@ -106,6 +106,11 @@ def root_stays_root_for_a_node_that_runs_as_root() -> None:
         start(node)
         assert count(node, "t") == 2
 
+        # The lock file is still that of a time when the node ran as the user.
+        node.kill()
+        os.chown(f"{top}/data/.lock", USER, USER)
+        must("craft", "log", "replay", f"{top}/data")
+
 
 @case
 def root_stays_root_where_the_owner_cannot_go() -> None:
