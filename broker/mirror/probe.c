@@ -8,8 +8,6 @@
 /* A string of a response has at most 32 KiB. */
 enum { REFUSALS_BYTES_MAX = 30000 };
 
-/* The controller's default, if the cluster's is not higher. */
-
 static void inherit(struct wire_mirror_options *o, const struct wire_mirror_options *from,
                     struct arena *arena)
 {
