@@ -41,6 +41,9 @@ struct state_log {
     struct state_piece *ready;     /* it was read and is being replayed, or NULL */
     struct replica_ack epoch_ack;  /* waits until everything before this epoch is committed */
     struct list appends;           /* struct state_append */
+    /* An append or the load was ended as by a loss of leadership, and the owner was not told. A
+     * leader that is deposed and elected again during one write does not resign in between. */
+    bool was_cut_off;
 };
 
 /* Begins to load, some at a time, which a thread reads. */

@@ -174,6 +174,94 @@ START_TEST(an_append_of_a_log_that_outlives_its_epoch_is_written)
 }
 END_TEST
 
+/* ---- a leader that is deposed and elected again during one write ---- */
+
+static void elect(struct broker *broker, int32_t leader, int32_t epoch)
+{
+    static const int32_t replicas[] = {FIXTURE_ME, FIXTURE_OTHER};
+    const struct uuid dirs[] = {fixture_dir, {9, 9000}};
+    struct metadata_record partition = {.type = METADATA_RECORD_PARTITION,
+                                        .partition = {.topic_id = fixture_topic,
+                                                      .replicas = {replicas, 2},
+                                                      .isr = {replicas, 2},
+                                                      .leader = leader,
+                                                      .leader_epoch = epoch,
+                                                      .partition_epoch = epoch,
+                                                      .directories = {dirs, 2}}};
+    const struct metadata_image *before = broker->image;
+    struct metadata_delta *delta = metadata_delta_begin(before);
+    ck_assert_int_eq(metadata_delta_replay(delta, epoch, &partition), ERR_NONE);
+    broker->image = metadata_delta_finish(delta);
+    broker_replicas_apply(broker, before, broker->image);
+    metadata_image_unref(before);
+}
+
+static void hold_queue(struct replica_op *op, struct replica *r)
+{
+    (void)op;
+    (void)r;
+}
+
+static void depose_and_elect_during_write(struct replica_fixture *f)
+{
+    static const struct replica_op_type slow_write = {.start = hold_queue};
+    struct replica_op op;
+    replica_op_init(&op, &slow_write);
+    replica_queue_add(f->r, &op);
+    elect(&f->broker, FIXTURE_OTHER, FIXTURE_EPOCH + 1);
+    elect(&f->broker, FIXTURE_ME, FIXTURE_EPOCH + 2);
+    replica_queue_remove(f->r, &op);
+    FIXTURE_UNTIL(f, f->r->part.state.leader_epoch == FIXTURE_EPOCH + 2);
+}
+
+/* The fixture's replica stands in for a partition of the offsets topic. */
+static void tell_groups(struct broker *broker, enum broker_news news, struct replica *r)
+{
+    broker_news(broker, news, r);
+    if (news == BROKER_NEWS_LEADS) {
+        broker_groups_elected(broker->groups, r);
+    } else if (news == BROKER_NEWS_STOPS) {
+        broker_groups_resigned(broker->groups, r->index);
+    }
+}
+
+/* Otherwise it would be loading for ever. */
+START_TEST(a_load_of_groups_that_was_cut_off_begins_again)
+{
+    struct replica_fixture f;
+    int64_t offset;
+    fixture_start(&f, FIXTURE_ME, NULL);
+    ck_assert_int_eq(fixture_produce(&f, 0, 3, &offset), ERR_NONE);
+    f.broker.groups = broker_groups_new(&f.broker);
+    f.broker.tell = tell_groups;
+    broker_groups_elected(f.broker.groups, f.r);
+    ck_assert(!list_empty(&f.r->waiting.acks));
+    depose_and_elect_during_write(&f);
+    ck_assert_int_eq(broker_groups_count(f.broker.groups), 1);
+    ck_assert(!list_empty(&f.r->waiting.acks));
+    f.broker.tell = broker_news;
+    broker_groups_free(f.broker.groups);
+    fixture_stop(&f);
+}
+END_TEST
+
+/* The batch is in the log, and only a new load tells its owner so. */
+START_TEST(a_log_notes_that_an_append_was_cut_off)
+{
+    start_writing();
+    writing.f.r->part.state.isr_count = 2;
+    queue_append(0);
+    wait_for_writes(writing.f.r);
+    ck_assert(!writing.log.was_cut_off);
+    depose_and_elect_during_write(&writing.f);
+    ck_assert_int_eq(store_log_end_offset(writing.f.r->log), 1);
+    ck_assert_int_eq(writing.reported, 0);
+    ck_assert(writing.log.was_cut_off);
+    state_log_close(&writing.log);
+    fixture_stop(&writing.f);
+}
+END_TEST
+
 /* ---- a batch that cannot be read, on a disk that can ---- */
 
 /* It says that it is compressed, and is not. */
@@ -336,6 +424,8 @@ int main(void)
     tcase_add_test(tc, an_append_that_a_full_disk_refuses_is_reported_later);
     tcase_add_test(tc, an_append_of_an_earlier_epoch_is_neither_written_nor_reported);
     tcase_add_test(tc, an_append_of_a_log_that_outlives_its_epoch_is_written);
+    tcase_add_test(tc, a_load_of_groups_that_was_cut_off_begins_again);
+    tcase_add_test(tc, a_log_notes_that_an_append_was_cut_off);
     tcase_add_test(tc, large_logs_wait_for_one_another_and_small_ones_do_not);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
