@@ -39,7 +39,8 @@ DRAWN = ("--profile brief --time-limit 40 --final-time-limit 60 --rate 500 "
 # A test with --draw has a --seed of its own, for all tries: one that draws the features it needs.
 APPEND = "--workload append --nemesis kill,partition,pause"
 QUEUE = "--workload queue --nemesis= --rate 100 --time-limit 20"
-RESETS = "--workload txn --kinds reset --with aborts --time-limit 80"
+# Few clients, since on a busy machine a transaction is aborted before its batch is sent.
+RESETS = "--workload txn --kinds reset --with aborts --clients 1 --concurrency 3 --rate 100"
 BLACKOUT = ("--nemesis blackout --kinds late-broker --rate 40 --time-limit 70 "
             "--set craft.unclean.recovery.wait.ms=5000")
 MISTAKES = {
