@@ -99,7 +99,8 @@ static struct broken *maybe_break(int file, struct connection_fault *fault)
     }
     pthread_detach(thread);
     __atomic_add_fetch(&fault->broken, 1, __ATOMIC_RELAXED);
-    return by_file[file] = broken;
+    by_file[file] = broken;
+    return broken;
 }
 
 ssize_t faults_hold_back(int file, const struct iovec *parts, size_t count)
