@@ -231,6 +231,34 @@ def a_move_that_does_not_gain_is_reported_and_can_be_resumed(cluster: Cluster) -
 
 
 @case
+def a_partition_that_is_reassigned_before_its_turn_is_left_alone(cluster: Cluster) -> None:
+    slow = create(cluster, ",".join("1" * 20), f"{MIN_ISR}=2")  # it fills the first batch
+    later = f"{slow}-later"
+    at(cluster, "topic", "create", later, "--assignment", "1,1")
+    produce_all(cluster, slow, [{"value": bytes(900_000), "partition": 0}] * 8)
+    targets = [[1, 2, 3, 4], [4]]
+    plan = Path(cluster.dir, "later.json")
+    plan.write_text(json.dumps({"version": 1, "partitions": [
+        {"topic": later, "partition": n, "replicas": each} for n, each in enumerate(targets)]}))
+    with subprocess.Popen(
+            [f"{BIN}/craft", "topic", "harden", slow, later, "--throttle", "1", "-b",
+             cluster.bootstrap], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as run:
+        try:
+            assert run.stderr is not None
+            assert any("have been reassigned" in line for line in run.stderr)
+            at(cluster, "partition", "reassign", "apply", str(plan))
+            wait_for(lambda: [each["replicas"] for each in partitions(cluster, later)] == targets,
+                     DEADLINE_S, "the other move")
+        finally:
+            at(cluster, "topic", "delete", slow)
+        said = run.stderr.read()
+    assert [each["replicas"] for each in partitions(cluster, later)] == targets, said
+    assert f"{later}-1 is skipped" in said and run.returncode == FAILED, said
+    assert own_settings(cluster, later) == {}
+    at(cluster, "topic", "delete", later)
+
+
+@case
 def each_missing_permission_is_a_refusal_before_any_change(_: Cluster) -> None:
     cluster = Cluster("guarded", controllers=1, overrides=[
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",

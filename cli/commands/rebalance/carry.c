@@ -104,6 +104,33 @@ static const struct wire_list_partition_reassignments_response *ask_moves(struct
     return reassignments_need(cli);
 }
 
+/* A plan can be hours old. This leaves those moves in the batch that still only append replicas. */
+static void drop_changed(struct cli *cli, struct parts *batch)
+{
+    const struct wire_list_partition_reassignments_response *moves = ask_moves(cli);
+    cluster_ask(cli, parts_topics(batch, &cli->arena), batch->count);
+    int32_t kept = 0;
+    for (int32_t i = 0; i < batch->count; i++) {
+        const struct part *part = &batch->items[i];
+        const struct wire_metadata_response_topics_partitions *now =
+            cluster_find_partition(cli, part->topic, part->partition);
+        if (now == NULL) { /* its topic was deleted */
+            continue;
+        }
+        struct reassignment_move has = {.replicas = {now->replica_nodes, now->replica_nodes_count}};
+        (void)reassignments_find(moves, part->topic, part->partition, &has);
+        if (has.removing.count == 0 && has.replicas.count <= part->replica_count &&
+            memcmp(has.replicas.ids, part->replicas,
+                   (size_t)has.replicas.count * sizeof *part->replicas) == 0) {
+            batch->items[kept++] = *part;
+        } else {
+            cli_say(cli, "%s is skipped: it was reassigned meanwhile",
+                    part_name(part, &cli->arena));
+        }
+    }
+    batch->count = kept;
+}
+
 static void throttle(struct cli *cli, const struct parts *batch, int64_t rate, struct slice *undo)
 {
     bool is_first = slice_is_null(*undo);
@@ -240,13 +267,19 @@ void carry_out(struct cli *cli, struct parts *moves, struct carry_options option
         struct parts batch = {.items = moves->items + at,
                               .count = (int32_t)min_i64(step, moves->count - at)};
         parts_sort(&batch);
+        if (options.only_adds) {
+            drop_changed(cli, &batch);
+        }
+        if (batch.count == 0) {
+            continue;
+        }
         if (options.rate > 0) {
             throttle(cli, &batch, options.rate, &undo);
         }
         begin(cli, &batch, options.size);
         wait_for(&c, &batch);
         throttle_release(cli, undo);
-        if (!options.keeps_leaders) {
+        if (!options.only_adds) {
             carry_elect(cli, &batch);
         }
         for (int32_t i = 0; i < batch.count; i++) {

@@ -15,7 +15,7 @@ struct carry_options {
     enum reassignments_size size;
     int64_t rate;       /* bytes per second and broker; 0: no throttle */
     int32_t batch;      /* partitions at a time; 0: the default */
-    bool keeps_leaders; /* no election follows a move */
+    bool only_adds; /* it overrides no change since the plan, and no election follows a move */
 };
 
 /* Returns what CARRY_OPTIONS say. */
