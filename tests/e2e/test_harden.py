@@ -246,6 +246,9 @@ def a_partition_that_is_reassigned_before_its_turn_is_left_alone(cluster: Cluste
         try:
             assert run.stderr is not None
             assert any("have been reassigned" in line for line in run.stderr)
+            wait_for(lambda: all(len(each["replicas"]) == 3 for each in partitions(cluster, slow)),
+                     DEADLINE_S, "the replicas that are being added")
+            assert marks(cluster)[slow] == "one disk (one replica)"
             at(cluster, "partition", "reassign", "apply", str(plan))
             wait_for(lambda: [each["replicas"] for each in partitions(cluster, later)] == targets,
                      DEADLINE_S, "the other move")

@@ -5,12 +5,14 @@
 
 #include "base/search.h"
 #include "cli/client/admin/features.h"
+#include "cli/client/admin/reassignments.h"
 #include "health/exposure.h"
 #include "metadata/settings/settings.h"
 
 enum { CONFIGS_VERSION = 4 };
 
 #define RESULT struct wire_describe_configs_response_results
+#define MOVES struct wire_list_partition_reassignments_response
 
 static struct client_call call_for_settings(struct cli *cli, int32_t id)
 {
@@ -58,18 +60,47 @@ static bool read_nodes(struct cli *cli, struct health_facts *facts)
     return is_allowed;
 }
 
+/* Only then can it have replicas that a reassignment is adding, which Metadata lists as well. */
+static bool is_behind(const struct wire_metadata_response_topics *t)
+{
+    bool is_any = false;
+    for (int32_t i = 0; i < t->partitions_count; i++) {
+        is_any |= t->partitions[i].isr_nodes_count < t->partitions[i].replica_nodes_count;
+    }
+    return is_any;
+}
+
+/* Returns NULL if no topic needs them, or if the controller does not respond soon. */
+static const MOVES *ask_moves(struct cli *cli, int32_t broker)
+{
+    for (int32_t i = 0; i < cli->metadata->topics_count; i++) {
+        if (is_behind(&cli->metadata->topics[i])) {
+            struct wire_list_partition_reassignments_request all = {
+                .timeout_ms = client_request_timeout_ms(cli), .topics_count = -1};
+            const void *body = NULL;
+            enum err e = client_call_once(
+                cli, CLIENT_CALL(broker, LIST_PARTITION_REASSIGNMENTS, 0, &all), &body);
+            const MOVES *moves = body;
+            return e == ERR_NONE && moves->error_code == ERR_NONE ? moves : NULL;
+        }
+    }
+    return NULL;
+}
+
 static struct health_topic topic_of(const struct wire_metadata_response_topics *t,
-                                    const RESULT *described, bool has_defaults)
+                                    const RESULT *described, const MOVES *moves)
 {
     struct health_topic topic = {.name = t->name, .replicas = SIZE_MAX};
     health_read_values(described, topic.values);
-    struct health_value minimum = topic.values[HEALTH_ONE_DISK];
-    topic.is_known = minimum.source != SETTINGS_SOURCE_UNKNOWN;
-    if (has_defaults && minimum.is_weak && minimum.source == SETTINGS_SOURCE_DEFAULT) {
-        topic.replicas = HEALTH_SAFE_REPLICAS - 1; /* Metadata also lists those being added */
-    }
+    topic.is_known = topic.values[HEALTH_ONE_DISK].source != SETTINGS_SOURCE_UNKNOWN;
     for (int32_t i = 0; i < t->partitions_count; i++) {
-        topic.replicas = min_size(topic.replicas, (size_t)t->partitions[i].replica_nodes_count);
+        const struct wire_metadata_response_topics_partitions *p = &t->partitions[i];
+        struct reassignment_move move = {.replicas.count = p->replica_nodes_count};
+        if (p->isr_nodes_count < p->replica_nodes_count) {
+            (void)reassignments_find(moves, t->name, p->partition_index, &move);
+        }
+        topic.replicas =
+            min_size(topic.replicas, (size_t)(move.replicas.count - move.adding.count));
     }
     return topic;
 }
@@ -97,14 +128,20 @@ const struct slice *exposure_of_topics(struct cli *cli)
         sees_any |= response->results[i].error_code == ERR_NONE;
     }
     bool sees_nodes = sees_any && read_nodes(cli, &facts);
+    size_t at = 0; /* of a broker that responds */
+    while (at + 1 < facts.broker_count && facts.brokers[at].settings == NULL) {
+        at++;
+    }
+    const MOVES *moves = sees_nodes ? ask_moves(cli, facts.brokers[at].id) : NULL;
     struct health_basis basis =
         health_basis_of(&(struct health_site){.facts = &facts}, &cli->arena);
     for (int32_t i = 0; i < metadata->topics_count; i++) {
         const struct wire_metadata_response_topics *t = &metadata->topics[i];
         const RESULT *settings = slice_is_null(t->name) ? NULL : map_get(&described, t->name);
-        struct health_topic topic = topic_of(t, settings, basis.has_defaults);
+        struct health_topic topic = topic_of(t, settings, moves);
         struct health_exposure exposure = health_exposure_of(&basis, &topic);
-        texts[i] = slice_str(topic.is_known && sees_nodes ? "nothing" : "unknown");
+        bool is_sure = topic.is_known && sees_nodes && (moves != NULL || !is_behind(t));
+        texts[i] = slice_str(is_sure ? "nothing" : "unknown");
         if (topic.is_known && exposure.is_exposed) {
             struct buf text = {0};
             health_put_exposure(&exposure, &text);

@@ -5,7 +5,7 @@
 #include "cli/client/cluster.h"
 
 /* Returns a text for each topic of cli->metadata: the causes, "nothing", or "unknown" where a
- * setting may not be read. It never fails, and leaves out the files of silent nodes. */
+ * setting or a reassignment cannot be read. It leaves out the files of silent nodes. */
 const struct slice *exposure_of_topics(struct cli *cli);
 
 #endif
