@@ -297,6 +297,11 @@ def an_added_disk_fills(_: Cluster) -> None:
     produce_all(cluster, topic, ({"value": b"%d" % n, "partition": n} for n in range(12)))
     assert at(cluster, "broker", "balance-dirs", "1")[0].startswith("0 ") and counts() == [12, 0, 0]
     at(cluster, "config", "unset", "broker", "1", "cordoned.log.dirs")
+    at(cluster, "config", "set", "defaults", "craft.balancer.disk.percent=20")
+    disk = shutil.disk_usage(cluster.dir)
+    if disk.free < disk.total * 0.89:
+        assert at(cluster, "broker", "balance-dirs", "1")[0].startswith("0 ")
+    at(cluster, "config", "unset", "defaults", "craft.balancer.disk.percent")
     with writes(cluster, topic):
         assert at(cluster, "broker", "balance-dirs", "1")[0].startswith("8 ")
     assert counts() == [4, 4, 4] and at(cluster, "broker", "balance-dirs", "1")[0].startswith("0 ")

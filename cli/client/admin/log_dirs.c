@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "base/grow.h"
+#include "cli/client/admin/configs.h"
+#include "metadata/disk_limits.h"
 
 enum { DESCRIBE_VERSION = 5, MOVE_VERSION = 2 };
 
@@ -121,4 +123,15 @@ enum err log_dirs_move(struct cli *cli, const struct log_dir_move *move)
     return ask_try(cli, "",
                    CLIENT_CALL(move->broker, ALTER_REPLICA_LOG_DIRS, MOVE_VERSION, &request),
                    &answer);
+}
+
+int64_t log_dirs_ask_limit(struct cli *cli, int32_t id)
+{
+    struct configs_resource broker = {METADATA_CONFIG_BROKER,
+                                      slice_str(arena_printf(&cli->arena, "%" PRId32, id))};
+    struct slice name = slice_str(METADATA_DISK_SETTING);
+    const struct wire_describe_configs_response *response;
+    enum err e = configs_describe(cli, METADATA_DISK_SETTING,
+                                  &(struct configs_question){&broker, 1, .only = &name}, &response);
+    return metadata_disk_limit(e == ERR_NONE ? response->results : NULL);
 }

@@ -52,6 +52,9 @@ const struct log_dirs *log_dirs_try(struct cli *cli, struct log_dir_sizes *sizes
 int64_t log_dirs_size(struct cli *cli, struct log_dir_sizes *sizes, int32_t broker,
                       const struct part *part);
 
+/* Returns a broker's craft.balancer.disk.percent, or the default if it may not be read. */
+int64_t log_dirs_ask_limit(struct cli *cli, int32_t id);
+
 /* A replica, and the directory that it shall lie in. */
 struct log_dir_move {
     struct slice topic;

@@ -160,21 +160,19 @@ static double share_of(const struct log_dir *dir, int64_t load, int64_t more)
     return (double)(load + more) / (double)max_i64(dir->total_bytes, 1);
 }
 
-/* Moves the largest replica of `from` that clearly narrows the difference, and keeps `to` within
- * the fill limit of a rebalance. A replica that has moved counts as a future one. */
+/* Moves the largest replica of `from` that clearly narrows the difference, and fits into `to`.
+ * A replica that has moved counts as a future one. */
 static bool move_one(struct cli *cli, struct log_dirs *dirs, int64_t *loads, int32_t from,
                      int32_t to)
 {
     struct log_dir *source = &dirs->items[from];
     struct log_dir *target = &dirs->items[to];
-    int64_t reserve = target->total_bytes / 100 *
-                      (100 - METADATA_DISK_DEFAULT_PERCENT + METADATA_DISK_FILL_POINTS);
     struct log_dir_partition *best = NULL;
     for (int32_t i = 0; i < source->partition_count; i++) {
         struct log_dir_partition *p = &source->partitions[i];
         int64_t bytes = p->size + REPLICA_BYTES;
         if (!p->is_future && (best == NULL || p->size > best->size) &&
-            (target->total_bytes <= 0 || p->size <= target->usable_bytes - reserve) &&
+            (target->total_bytes <= 0 || p->size <= target->usable_bytes) &&
             share_of(target, loads[to], bytes / 2) <
                 share_of(source, loads[from], -bytes / 2) * EVEN_PERCENT / 100) {
             best = p;
@@ -236,7 +234,9 @@ static void balance_dirs(struct cli *cli)
     struct log_dirs dirs = describe(cli, broker);
     int64_t *loads = ARENA_ARRAY(&cli->arena, (size_t)dirs.count + 1, int64_t);
     int32_t *order = ARENA_ARRAY(&cli->arena, (size_t)dirs.count + 1, int32_t);
+    int64_t fill_percent = log_dirs_ask_limit(cli, broker) - METADATA_DISK_FILL_POINTS;
     for (int32_t i = 0; i < dirs.count; i++) {
+        dirs.items[i].usable_bytes -= dirs.items[i].total_bytes / 100 * (100 - fill_percent);
         for (int32_t k = 0; k < dirs.items[i].partition_count; k++) {
             loads[i] += dirs.items[i].partitions[k].size + REPLICA_BYTES;
         }
@@ -254,10 +254,10 @@ const struct cli_verb cli_broker_balance_dirs = {
     .name = "broker balance-dirs",
     .words = "ID",
     .about = "Spreads a broker's replicas over its log directories, in proportion to their size",
-    .more = "It leaves out cordoned and failed directories, and fills no disk beyond 75 %. The "
-            "command\n"
-            "waits for the moves; if it is interrupted, they go on.\n"
-            "replica.alter.log.dirs.io.max.bytes.per.second limits the speed.",
+    .more =
+        "It leaves out cordoned and failed directories, and fills no disk beyond 75 %, which\n"
+        "follows craft.balancer.disk.percent. It waits for the moves; if interrupted, they go on.\n"
+        "replica.alter.log.dirs.io.max.bytes.per.second limits the speed.",
     .examples = "craft broker balance-dirs 4 {B}",
     .check = check,
     .ask = balance_dirs,

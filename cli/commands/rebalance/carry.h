@@ -13,8 +13,8 @@
 
 struct carry_options {
     enum reassignments_size size;
-    int64_t rate;       /* bytes per second and broker; 0: no throttle */
-    int32_t batch;      /* partitions at a time; 0: the default */
+    int64_t rate;   /* bytes per second and broker; 0: no throttle */
+    int32_t batch;  /* partitions at a time; 0: the default */
     bool only_adds; /* it overrides no change since the plan, and no election follows a move */
 };
 

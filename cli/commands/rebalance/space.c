@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "cli/client/admin/configs.h"
 #include "cli/frame/hints.h"
 #include "metadata/disk_limits.h"
 #include "base/search.h"
@@ -37,18 +36,6 @@ static void add_sizes(struct move_plan *plan, const struct log_dir *dir)
             part->bytes = max_i64(part->bytes, log->size);
         }
     }
-}
-
-/* A principal that may not read the setting gets its default. */
-static int64_t ask_limit(struct cli *cli, int32_t id)
-{
-    struct configs_resource broker = {METADATA_CONFIG_BROKER,
-                                      slice_str(arena_printf(&cli->arena, "%" PRId32, id))};
-    struct slice name = slice_str(METADATA_DISK_SETTING);
-    const struct wire_describe_configs_response *response;
-    enum err e = configs_describe(cli, METADATA_DISK_SETTING,
-                                  &(struct configs_question){&broker, 1, .only = &name}, &response);
-    return metadata_disk_limit(e == ERR_NONE ? response->results : NULL);
 }
 
 static int64_t fill_percent(const struct survey *survey)
@@ -130,7 +117,7 @@ void space_read(struct cli *cli, struct survey *survey)
         int32_t id = cli->metadata->brokers[i].node_id;
         struct log_dirs dirs = {0};
         ask_need(cli, "sizes of logs", log_dirs_describe(cli, id, &dirs));
-        survey->disk_percent = i == 0 ? ask_limit(cli, id) : survey->disk_percent;
+        survey->disk_percent = i == 0 ? log_dirs_ask_limit(cli, id) : survey->disk_percent;
         struct move_space space = {.free_bytes = free_bytes(&dirs, fill_percent(survey))};
         space.spare_bytes = free_bytes(&dirs, METADATA_DISK_CRITICAL_PERCENT) - space.free_bytes;
         for (int32_t k = 0; k < dirs.count; k++) {
