@@ -2,7 +2,6 @@
 #include "net/server/pipeline.h"
 
 #include "net/server/conn_struct.h"
-#include "net/server/request.h"
 #include "net/server/server_struct.h"
 #include "net/stream/budget.h"
 

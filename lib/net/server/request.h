@@ -8,11 +8,6 @@
 
 #include "net/server/conn_struct.h"
 
-static inline struct slot *slot_of(struct net_request *req)
-{
-    return container_of(req, struct slot, req);
-}
-
 /* ---- socket side ---- */
 
 /* Makes a slot of a frame, decodes it, and passes it to its handler on the main side. */
