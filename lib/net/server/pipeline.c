@@ -21,7 +21,10 @@ void conn_note_response(struct net_conn *conn, const struct slot *slot)
     if (slot->req.header.api_key != WIRE_API_PRODUCE) {
         return;
     }
-    struct round_trips *trips = &conn->round_trips;
+    if (conn->round_trips == NULL) {
+        conn->round_trips = MEM_NEW(struct round_trips);
+    }
+    struct round_trips *trips = conn->round_trips;
     int64_t now_ms = net_now_ms(conn->stream.loop);
     trips->slowest_ms[0] = max_i64(trips->slowest_ms[0], now_ms - slot->read_ms);
     if (slot->read_ms >= trips->began_ms) {
@@ -38,9 +41,9 @@ static bool is_held_up(const struct net_conn *conn)
         return false;
     }
     const struct slot *oldest = LIST_ENTRY(conn->slots.next, struct slot, link);
+    int64_t usual_ms = conn->round_trips == NULL ? 0 : conn->round_trips->usual_ms;
     return net_now_ms(conn->stream.loop) - oldest->read_ms >
-           max_i64(max_i64(HELD_UP_MS, HELD_UP_SYNCS * oldest->sync_ms),
-                   conn->round_trips.usual_ms);
+           max_i64(max_i64(HELD_UP_MS, HELD_UP_SYNCS * oldest->sync_ms), usual_ms);
 }
 
 /* Requests pile up behind a stalled follower, so they leave half of the pool to other producers. */
