@@ -1,7 +1,9 @@
 """A producer that follows the protocol gets no fatal error (G-ORDER, G-TXN-ERROR).
 
 librdkafka says which error has ended a producer. Under any fault, that may not be a wrong sequence
-number or state, unless the cluster may have lost or forgotten what the producer wrote.
+number or state, unless the cluster may have lost or forgotten what the producer wrote, or the
+producer has left a gap itself: librdkafka before 2.3 does not survive the timeout of a record that
+got no response, if the partition has no leader then (docs/developers/transactions.md).
 
 A client cannot see whether an exception allows another error of those kinds. These are checked in
 the operations that no fault came near, of producers that have never had an error or a slow
@@ -15,6 +17,7 @@ from nemesis.fault import Fault
 OPERATION = re.compile(r":process (\d+),? :type :(\w+),? :f :(?:send|poll|txn)\b.* :time (\d+)")
 ERROR = re.compile(r':error (\[:[\w-]+|"[^":]*(?:: [\w.]+)?)')
 FATAL = re.compile(r":fatal \[:(out-of-order-sequence-number|invalid-txn-state) ")
+UNANSWERED = re.compile(r":fatal \[:out-of-order.* last (partition )?error _(TRANSPORT|TIMED_OUT) ")
 ON_PURPOSE = "given up on purpose"
 SENT_KEY = re.compile(r"\[:send (\d+) ")
 # As librdkafka and the Java client name them.
@@ -40,6 +43,7 @@ def find(lines: Iterable[str], faults: list[Fault], flags: list[str],
     forgetful_s: from when on the cluster may have lost or forgotten what a producer wrote."""
     invoked_s: dict[str, float] = {}
     troubled: set[str] = set()
+    timed_out: set[str] = set()  # keys
     checked, wrong = 0, []
     for line in lines:
         if not (found := OPERATION.search(line)):
@@ -56,10 +60,13 @@ def find(lines: Iterable[str], faults: list[Fault], flags: list[str],
             all(fault.to_s + AFTERMATH_S < invoked_s[process] for fault in earlier)
         is_remembered = time_s < forgetful_s and "--patient" not in flags
         checked += is_calm or is_remembered
+        if error and error[1] == "[:msg-timed-out":
+            timed_out.update(SENT_KEY.findall(line))
+        is_own_gap = UNANSWERED.search(line) and timed_out.intersection(SENT_KEY.findall(line))
         if is_calm and error and is_forbidden(error[1], flags, bool(earlier)):
             name = error[1].lstrip('[:"')
             wrong.append(f"process {process} got {name} at {time_s:.1f} s")
-        elif is_remembered and (fatal := FATAL.search(line)):
+        elif is_remembered and not is_own_gap and (fatal := FATAL.search(line)):
             wrong.append(f"process {process} got {fatal[1]} at {time_s:.1f} s, which was fatal")
         if error:
             troubled.add(process)

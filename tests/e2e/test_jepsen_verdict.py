@@ -286,6 +286,19 @@ def no_fault_excuses_a_fatal_sequence_or_state_until_something_may_be_forgotten(
 
 
 @case
+def a_gap_is_excused_only_behind_an_unanswered_record_that_has_timed_out() -> None:
+    def is_found(key: int, last_error: str) -> bool:
+        fatal = f':fatal [:out-of-order-sequence-number ", last partition error {last_error} ("]'
+        lines = [f"{{:process {process} :type :{kind} :f :send :value [[:send {to} 1]] {rest} "
+                 ":time 2000000000}"
+                 for process, to, error in ((1, key, ':error [:msg-timed-out ""]'), (6, 0, fatal))
+                 for kind, rest in (("invoke", ""), ("info", error))]
+        return bool(refusals.find(lines, [Fault("kill", "", {}, 1, 30)], [], 30)[1])
+    assert not is_found(0, "_TRANSPORT")
+    assert is_found(1, "_TRANSPORT") and is_found(0, "NOT_ENOUGH_REPLICAS")
+
+
+@case
 def a_slow_disk_spares_the_metadata_log_and_not_its_snapshots() -> None:
     """X-METADATA-IO. A process with the shim reads a file between two polls."""
     loop = ("import ctypes, os, select, sys; poll = select.epoll().poll; poll(0); "
