@@ -1,6 +1,7 @@
 /* See pipeline.h. */
 #include "net/server/pipeline.h"
 
+#include "base/mem.h"
 #include "net/server/conn_struct.h"
 #include "net/server/server_struct.h"
 #include "net/stream/budget.h"
