@@ -153,5 +153,10 @@ def a_topic_never_takes_the_directory_of_another_spelling() -> None:
         wait_for(lambda: "ignores case" not in findings(node), 60, "the finding ends")
         assert count(node, "Orders") == 2 and "stray" not in node.log()
 
+        must("craft", "topic", "create", "orders", "-b", node.address)
+        wait_for(lambda: "ignores case" in findings(node), 60, "the finding returns")
+        node.stop()
+        assert f"closed dir={top}/data clean=1" in node.log(), node.log()
+
 
 main(own_clusters=True)
