@@ -108,6 +108,10 @@ def weaker(rows: dict[str, Any], settings: dict[str, str], own: dict[str, str]) 
                  for cause in spared))]
 
 
+def some_of(names: list[str]) -> str:
+    return f"{', '.join(names[:NAMES_MAX])}{', …' * (len(names) > NAMES_MAX)}"
+
+
 def remedy(profile: str, topic: str | None) -> str:
     """The advice of a survey is for its own cluster, whose topics are new."""
     words = ["craft", "topic", "harden", "--profile", profile,
@@ -132,8 +136,12 @@ def read(profile: str, topic: str | None, is_for_craft: bool) -> Copy:
         settings[MIN_ISR] = minimum_of(profile, topic)
     if names := weaker(rows, settings, own):
         notes.append(f"Not tested: {len(names)} of your topics can lose more than the tested one: "
-                     f"{', '.join(names[:NAMES_MAX])}{', …' * (len(names) > NAMES_MAX)}. "
-                     "Give one of them to --like-topic.")
-    notes.append("Not copied: the number of nodes, the controllers' settings other than unclean "
-                 "elections, and the settings of your clients (--producer, --consumer).")
+                     f"{some_of(names)}. Give one of them to --like-topic.")
+    if names := [name for name, row in rows.items() if row["exposure"] == "unknown"]:
+        notes.append(f"Not known: whether {len(names)} of your topics can lose more than the "
+                     f"tested one: {some_of(names)}. `craft topic list` cannot read all settings.")
+    notes.append("Not copied: the number of nodes, the controllers' settings, and the settings of "
+                 "your clients (--producer, --consumer). Unclean elections in a controller's file "
+                 "are copied only from craft 0.11.0 or later; for other controllers, check their "
+                 f"files and give --set {UNCLEAN}=true.")
     return Copy(pairs(levels), pairs(settings), pairs(own), notes)

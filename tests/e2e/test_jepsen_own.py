@@ -249,7 +249,13 @@ def like_copies_a_cluster_and_changes_nothing() -> None:
         assert f"{causes.FACTOR}=1" in one.set and one.topic == ["flush.messages=9"], one
         assert {f"{causes.UNCLEAN}=true", f"{causes.OFFSETS_FACTOR}=1"} <= {*whole.set}, whole
         assert "1 of your topics can lose more than the tested one: orders." in str(whole.notes)
-        assert "Not tested" not in str(one.notes), one
+        assert "Not tested" not in str(one.notes) and "Not known" not in str(whole.notes), one
+        real = like.ask
+        with patch.object(like, "ask", lambda *words: [
+                row | {"exposure": "unknown"} if row.get("name") == "pair" else row
+                for row in real(*words)]):
+            notes = str(like.read("mine", None, False).notes)
+        assert "whether 1 of your topics can lose more than the tested one: pair." in notes, notes
         subprocess.run([like.CRAFT, "config", "set", "topic", "pair", f"{causes.MIN_ISR}=2", "-b",
                         cluster.bootstrap], check=True)
         cluster.settle()
