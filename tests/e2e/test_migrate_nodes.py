@@ -73,6 +73,7 @@ def the_last_step_is_asked_for() -> None:
     assert "nothing was changed" in at(cluster, "migrate", "finalize", text="no\n",
                                        status=FAILED)[1]
     assert plan(cluster)["encoding"] == "kafka"
+    assert "migrate finalize` first" in at(cluster, "topic", "harden", "--all", status=FAILED)[1]
     assert "metadata.version is skipped" in at(cluster, "feature", "upgrade", "--latest")[0]
     assert plan(cluster)["metadataVersion"] == "3.9-IV0"
     assert "would end the way back" in at(cluster, "feature", "upgrade", "metadata.version=22",
