@@ -177,6 +177,26 @@ def files_are_named_and_a_stored_value_goes_after_them(cluster: Cluster) -> None
 
 
 @case
+def the_default_throttle_leaves_a_brokers_own_rate(cluster: Cluster) -> None:
+    def rate(broker: str) -> str:
+        return str(json_at(cluster, "config", "get", "broker", broker, name)[0]["value"])
+    name, topic = "leader.replication.throttled.rate", create(cluster, "1")
+    produce_all(cluster, topic, [{"value": bytes(900_000)}] * 8)
+    at(cluster, "config", "set", "broker", "1", f"{name}=1")
+    with subprocess.Popen([f"{BIN}/craft", "topic", "harden", topic, "-b", cluster.bootstrap],
+                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
+        try:
+            wait_for(lambda: len(partitions(cluster, topic)[0]["replicas"]) == 3, DEADLINE_S,
+                     "the replicas that are being added")
+            cluster.settle()
+            assert (rate("1"), rate("2")) == ("1", "50000000")
+        finally:
+            at(cluster, "topic", "delete", topic)
+    assert rate("1") == "1"
+    at(cluster, "config", "unset", "broker", "1", name)
+
+
+@case
 def what_cannot_be_done_now_is_skipped_or_refused(cluster: Cluster) -> None:
     offline, behind = create(cluster, "4,1"), create(cluster, "1:2:4", f"{MIN_ISR}=1")
     cluster.stop("broker-4")

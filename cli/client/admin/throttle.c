@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/grow.h"
+#include "base/text.h"
 #include "cli/client/admin/reassignments.h"
 #include "metadata/settings/rows.h"
 #include "base/search.h"
@@ -89,7 +90,7 @@ static const struct entry *find(struct entries log, struct configs_key key, stru
 struct plan {
     struct cli *cli;
     struct entries log;
-    int64_t rate;
+    struct throttle_rate rate;
     struct buf text; /* the new entries */
     int32_t *brokers;
     int32_t broker_count;
@@ -110,8 +111,9 @@ static void plan_rates(struct plan *plan, int32_t broker)
         ask_need(cli, id, configs_get(cli, key, &now));
         const struct entry *earlier = find(plan->log, key, now);
         now = earlier == NULL ? now : earlier->previous;
-        buf_printf(&plan->text, "%s/%s/%" PRId64 "/%.*s,", key.name, id, plan->rate,
-                   SLICE_ARG(now));
+        int64_t own = plan->rate.is_default ? text_digits(now, INT64_MAX) : -1;
+        buf_printf(&plan->text, "%s/%s/%" PRId64 "/%.*s,", key.name, id,
+                   own > 0 ? min_i64(own, plan->rate.bytes) : plan->rate.bytes, SLICE_ARG(now));
     }
 }
 
@@ -159,8 +161,8 @@ static bool begins_topic(const struct parts *parts, int32_t i)
 }
 
 bool throttle_set(struct cli *cli, const struct parts *moves,
-                  const struct wire_list_partition_reassignments_response *running, int64_t rate,
-                  struct slice *own)
+                  const struct wire_list_partition_reassignments_response *running,
+                  struct throttle_rate rate, struct slice *own)
 {
     struct plan plan = {.cli = cli, .log = read_log(cli, *own), .rate = rate};
     for (int32_t i = 0; i < moves->count; i++) {

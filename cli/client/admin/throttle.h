@@ -13,13 +13,18 @@
 extern const char *const throttle_rates[2];
 extern const char *const throttle_lists[2];
 
+struct throttle_rate {
+    int64_t bytes;   /* per second */
+    bool is_default; /* nobody has asked for it, so a broker that has a lower rate keeps that */
+};
+
 /* Throttles the sorted `moves`, whose topics are in cli->metadata, on their old and new brokers.
  * The brokers of the `running` moves (may be NULL) get the rate too.
  * `*own` gets the new entries; pass those of the previous call, whose rates a slow broker may still
  * show. False: they do not fit in the log, or the cluster has none, like Kafka. */
 bool throttle_set(struct cli *cli, const struct parts *moves,
-                  const struct wire_list_partition_reassignments_response *running, int64_t rate,
-                  struct slice *own);
+                  const struct wire_list_partition_reassignments_response *running,
+                  struct throttle_rate rate, struct slice *own);
 
 /* Undoes the entries of the log, and `own` (may be null), that no running reassignment needs.
  * A rate that has been changed since stays. */

@@ -136,7 +136,8 @@ static void throttle(struct cli *cli, const struct parts *batch, int64_t rate, s
     bool is_first = slice_is_null(*undo);
     client_restart_clock(cli);
     cluster_ask(cli, parts_topics(batch, &cli->arena), batch->count);
-    if (!throttle_set(cli, batch, NULL, rate, undo) && is_first) {
+    struct throttle_rate limit = {rate, .is_default = !cli_has(cli, "throttle")};
+    if (!throttle_set(cli, batch, NULL, limit, undo) && is_first) {
         cli_say(cli, "craft.throttle.undo cannot be set: after an interruption, remove the "
                      "throttles yourself");
     }

@@ -100,7 +100,8 @@ void reassign_set_throttles(struct cli *cli)
     if (between_brokers >= 0) {
         struct slice own = SLICE_NULL;
         const struct reassign_tool *tool = cli->state;
-        if (!throttle_set(cli, &tool->file, tool->moves, between_brokers, &own)) {
+        if (!throttle_set(cli, &tool->file, tool->moves,
+                          (struct throttle_rate){.bytes = between_brokers}, &own)) {
             cli_say(
                 cli,
                 "craft.throttle.undo cannot be set: --verify will remove earlier throttles too");
