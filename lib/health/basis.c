@@ -34,12 +34,13 @@ struct reading {
     bool is_moot[ARRAY_LEN(rules)];
 };
 
-/* A broker with its described settings, a dedicated controller, or else the site's view. */
+/* A broker with its described settings, a dedicated controller, or else a view of the site. */
 struct node {
     int32_t id;
     const struct wire_describe_configs_response_results *settings;
     bool is_controller;
     bool elects; /* its unclean.leader.election.enable counts */
+    const struct settings_view *view;
 };
 
 const struct settings_line health_dev_flush = {
@@ -75,7 +76,7 @@ static struct health_setting setting_at(const struct reading *r, const struct no
                                    : health_setting_of(node->settings, name);
     }
     struct settings_chain chain =
-        settings_chain(r->site->view, SETTINGS_SERVER, SLICE_NULL, name, r->arena);
+        settings_chain(node->view, SETTINGS_SERVER, SLICE_NULL, name, r->arena);
     struct health_setting found = {.value = slice_str(chain.links->value),
                                    .source = (int8_t)chain.links->source};
     for (size_t i = chain.count; i-- > 0;) {
@@ -169,9 +170,38 @@ static void read_node(struct reading *r, const struct node *node)
     }
 }
 
+static bool is_combined(const struct health_broker *broker)
+{
+    return settings_list_has(health_setting_of(broker->settings, "process.roles").value,
+                             "controller");
+}
+
+/* A controller that is down elects nobody. Apache Kafka's and those before 0.11.0 respond, but
+ * report no settings. */
+static bool knows_controllers(const struct health_facts *facts, struct metadata_ids dedicated)
+{
+    bool has_links = false;
+    bool has_any = dedicated.count > 0;
+    for (size_t i = 0; i < facts->broker_count; i++) {
+        const struct wire_describe_broker_stats_response *stats = facts->brokers[i].stats;
+        has_links |= stats != NULL;
+        has_any |= is_combined(&facts->brokers[i]);
+        for (int32_t k = 0; stats != NULL && k < stats->links_count; k++) {
+            const struct wire_probed_link *link = &stats->links[k];
+            if (link->is_controller && link->round_trip_ms >= 0 &&
+                !metadata_ids_contain(dedicated, link->node_id) &&
+                health_find_broker(facts, link->node_id) == NULL) {
+                return false;
+            }
+        }
+    }
+    return has_links && has_any;
+}
+
 static void read_facts(struct reading *r, const struct health_facts *facts)
 {
     struct metadata_ids controllers = health_dedicated_controllers(facts, r->arena);
+    r->basis.knows_controllers = knows_controllers(facts, controllers);
     r->basis.is_complete = facts->quorum.error == ERR_NONE;
     for (size_t i = 0; i < facts->quorum.voter_count; i++) {
         int32_t id = facts->quorum.voters[i].id;
@@ -183,12 +213,10 @@ static void read_facts(struct reading *r, const struct health_facts *facts)
     }
     for (size_t i = 0; i < facts->broker_count; i++) {
         const struct health_broker *broker = &facts->brokers[i];
-        struct slice roles = health_setting_of(broker->settings, "process.roles").value;
         r->basis.is_complete &= broker->settings != NULL;
         /* Where no controller reports its settings, the brokers' stand in for them. */
         read_node(r, &(struct node){broker->id, broker->settings,
-                                    .elects = controllers.count == 0 ||
-                                              settings_list_has(roles, "controller")});
+                                    .elects = controllers.count == 0 || is_combined(broker)});
     }
 }
 
@@ -243,7 +271,10 @@ struct health_basis health_basis_of(const struct health_site *site, struct arena
             .has_defaults = metadata_has_safe_defaults(image),
             .has_elr = metadata_feature_level(image, slice_str(METADATA_ELR_FEATURE)) > 0,
             .is_dev = health_is_dev(site->view->settings)};
-        read_node(&r, &(struct node){site->view->broker_id, .elects = true});
+        for (size_t i = 0; i <= site->more_views; i++) {
+            const struct settings_view *view = &site->view[i];
+            read_node(&r, &(struct node){view->broker_id, .elects = true, .view = view});
+        }
         return r.basis;
     }
     r.basis = (struct health_basis){.broker_count = facts->broker_count,

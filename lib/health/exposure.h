@@ -48,7 +48,8 @@ struct health_basis {
     bool has_defaults; /* metadata/defaults.h */
     bool has_elr;
     bool is_dev;
-    bool is_complete; /* the settings of all brokers and voters are known */
+    bool is_complete;       /* the settings of all brokers and voters are known */
+    bool knows_controllers; /* one responds, and the settings of all that respond are known */
     /* For a topic without a value of its own: the weakest of any node that acts on the setting. */
     struct health_value inherited[HEALTH_CAUSES];
     struct health_line *lines; /* those of a node are adjacent */

@@ -24,6 +24,7 @@ struct health_setting health_setting_of(const struct wire_describe_configs_respo
 struct health_site {
     const struct health_facts *facts;
     const struct settings_view *view;
+    size_t more_views;     /* of other brokers, which follow `view`; only the exposure reads them */
     bool removes_leftover; /* the caller will remove what health_minimum_is_leftover() finds */
 };
 

@@ -177,6 +177,25 @@ def files_are_named_and_a_stored_value_goes_after_them(cluster: Cluster) -> None
 
 
 @case
+def a_file_that_is_in_effect_and_cannot_be_read_is_not_called_safe(cluster: Cluster) -> None:
+    topic, own = create(cluster, "1:2:3"), create(cluster, "1:2:3", f"{UNCLEAN}=false")
+    cluster.stop("broker-4")
+    cluster.wait_until_fenced(4)
+    assert marks(cluster)[topic] == "nothing"
+    cluster.start("broker-4")
+    cluster.wait_until_whole()
+    cluster.stop("controller-1")
+    found = marks(cluster)
+    assert (found[topic], found[own]) == ("unknown", "nothing"), found
+    cluster.kill("broker-4")  # without a controller, it stays unfenced
+    assert marks(cluster)[own] == "unknown"
+    cluster.start("controller-1")
+    cluster.start("broker-4")
+    cluster.wait_until_whole()
+    at(cluster, "topic", "delete", topic, own)
+
+
+@case
 def the_default_throttle_leaves_a_brokers_own_rate(cluster: Cluster) -> None:
     def rate(broker: str) -> str:
         return str(json_at(cluster, "config", "get", "broker", broker, name)[0]["value"])

@@ -183,6 +183,17 @@ def ignored_lines_and_other_defaults_are_named() -> None:
         says(found, "change", f"log.message.timestamp.{end}.max.ms=60000")
 
 
+@case
+def a_weak_line_is_found_in_the_file_of_any_broker() -> None:
+    site = Site("weak", None)
+    lines = {1: "log.flush.interval.messages=10000", 2: "unclean.leader.election.enable=true"}
+    for n, line in lines.items():
+        write(site.old_settings(n), f"broker.id={n}\nlog.dirs={site.data(n)}\n{line}\n")
+    said, _ = craft("migrate", "plan", "--tree", site.tree, "--state", site.state(1),
+                    "--broker", site.old_settings(1), "--broker", site.old_settings(2))
+    assert all(f"{line} on broker {n}\n" in said for n, line in lines.items()), said
+
+
 def config(**values: str) -> Any:
     return {"version": 1, "config": {name.replace("_", "."): values[name] for name in values}}
 

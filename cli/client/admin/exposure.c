@@ -105,6 +105,20 @@ static struct health_topic topic_of(const struct wire_metadata_response_topics *
     return topic;
 }
 
+/* Are the files known that can weaken the topic? Those of nodes that are down have no effect. */
+static bool knows_files(const struct health_facts *facts, const struct health_basis *basis,
+                        const struct health_topic *topic)
+{
+    int8_t elections = topic->values[HEALTH_LATE_REPLICA].source;
+    bool knows_all = basis->knows_controllers || elections == SETTINGS_SOURCE_TOPIC ||
+                     elections == SETTINGS_SOURCE_CLUSTER;
+    for (size_t i = 0; i < facts->broker_count; i++) {
+        const RESULT *settings = facts->brokers[i].settings;
+        knows_all &= settings != NULL && settings->error_code == ERR_NONE;
+    }
+    return knows_all;
+}
+
 const struct slice *exposure_of_topics(struct cli *cli)
 {
     const struct wire_metadata_response *metadata = cli->metadata;
@@ -140,7 +154,8 @@ const struct slice *exposure_of_topics(struct cli *cli)
         const RESULT *settings = slice_is_null(t->name) ? NULL : map_get(&described, t->name);
         struct health_topic topic = topic_of(t, settings, moves);
         struct health_exposure exposure = health_exposure_of(&basis, &topic);
-        bool is_sure = topic.is_known && sees_nodes && (moves != NULL || !is_behind(t));
+        bool is_sure = topic.is_known && sees_nodes && knows_files(&facts, &basis, &topic) &&
+                       (moves != NULL || !is_behind(t));
         texts[i] = slice_str(is_sure ? "nothing" : "unknown");
         if (topic.is_known && exposure.is_exposed) {
             struct buf text = {0};

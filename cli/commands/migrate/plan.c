@@ -206,6 +206,21 @@ static void check_units(struct migration *m)
     }
 }
 
+/* The file of --zookeeper-config stands in if no broker's is given. */
+static void foresee(struct plan *plan)
+{
+    struct migration *m = &plan->m;
+    const struct migrate_broker *files = m->broker_count > 0 ? m->brokers : &m->config;
+    size_t last = m->broker_count > 0 ? m->broker_count - 1 : 0;
+    struct settings_view *views = ARENA_ARRAY(&m->cli->arena, last + 1, struct settings_view);
+    for (size_t i = 0; i <= last; i++) {
+        views[i] = (struct settings_view){files[i].settings, m->image, files[i].id, 0};
+    }
+    health_outlook(&(struct health_site){.view = &views[last]}, &plan->outlook);
+    health_foresee_exposure(&(struct health_site){.view = views, .more_views = last},
+                            &plan->exposed);
+}
+
 static void check_stopped(struct plan *plan)
 {
     struct migration *m = &plan->m;
@@ -242,10 +257,7 @@ static void check_stopped(struct plan *plan)
         rolling_check(m);
     }
     if (m->source_count > 0) {
-        const struct migrate_broker *broker = m->sources[m->source_count - 1];
-        struct settings_view view = {broker->settings, m->image, broker->id, 0};
-        health_outlook(&(struct health_site){.view = &view}, &plan->outlook);
-        health_foresee_exposure(&(struct health_site){.view = &view}, &plan->exposed);
+        foresee(plan);
     }
     plan->written = new_settings_make(m);
     migrate_find(

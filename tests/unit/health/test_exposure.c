@@ -164,6 +164,32 @@ START_TEST(the_controllers_files_decide_about_elections)
 }
 END_TEST
 
+static bool knows_controllers(void)
+{
+    struct arena arena = {0};
+    struct health_basis basis = health_basis_of(&(struct health_site){.facts = &s.facts}, &arena);
+    arena_fini(&arena);
+    return basis.knows_controllers;
+}
+
+START_TEST(every_controller_that_responds_must_report_its_file)
+{
+    begin("orders", 3);
+    report_of_controller(UNCLEAN "=false", SETTINGS_SOURCE_DEFAULT);
+    ck_assert(!knows_controllers());
+    site_kill(&s, 7);
+    site_kill(&s, 8);
+    ck_assert(knows_controllers());
+    s.links[0][4].conditions_count = 0;
+    site_kill(&s, 9);
+    ck_assert(!knows_controllers());
+    set(1, "process.roles", "broker,controller", SETTINGS_SOURCE_STATIC);
+    ck_assert(knows_controllers());
+    site_use_kafka(&s);
+    ck_assert(!knows_controllers());
+}
+END_TEST
+
 START_TEST(an_internal_topics_factor_counts_until_it_exists)
 {
     begin("orders", 3);
@@ -207,4 +233,5 @@ END_TEST
 UNIT_MAIN("exposure", a_factor_is_a_warning_where_the_brokers_allow_a_better_one,
           a_setting_is_a_choice_only_on_a_users_topic, only_flushes_can_be_chosen_for_the_cluster,
           the_file_of_any_broker_counts, the_controllers_files_decide_about_elections,
+          every_controller_that_responds_must_report_its_file,
           an_internal_topics_factor_counts_until_it_exists, missing_defaults_have_their_own_warning)
