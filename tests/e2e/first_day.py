@@ -103,7 +103,7 @@ def kill_and_start(site: Site) -> str:
 def topics(site: Site) -> Seen:
     admin = AdminClient(client(site))
     found = admin.list_topics(timeout=DEADLINE_S).topics
-    seen = {}
+    seen: Seen = {}
     for name, topic in found.items():
         [described] = admin.describe_configs([ConfigResource("topic", name)]).values()
         settings = described.result(DEADLINE_S)

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
-import yaml
+import yaml  # type: ignore[import]
 
 from lib import ROOT, Node, check_output, end_nodes, free_port, fresh_dir
 
