@@ -7,7 +7,8 @@
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
 
-enum { FETCH_VERSION_BATCHED = 8, FETCH_VERSION_IDS = 10 };
+enum { FETCH_VERSION_STABLE = 7, FETCH_VERSION_BATCHED = 8, FETCH_VERSION_IDS = 10 };
+enum { FETCH_RETRY_MS = 10, FETCH_WAIT_MS = 3000 }; /* kafka-go gives up after 5 s */
 
 /* ---- requests that a shard decides ---- */
 
@@ -152,7 +153,7 @@ static void fetch_one(struct broker *broker, struct net_request *req,
     group_offset_fetch_downgrade(&group, &answer, req->header.api_version, &req->arena, response);
 }
 
-void broker_api_offset_fetch(void *broker, struct net_request *req)
+static void reply_offsets(struct broker *broker, struct net_request *req)
 {
     const struct wire_offset_fetch_request *request = req->body;
     struct wire_offset_fetch_response response;
@@ -176,6 +177,51 @@ void broker_api_offset_fetch(void *broker, struct net_request *req)
     } else {
         net_reply(req, &response);
     }
+}
+
+/* EndTxn gets its response before the markers are written, so a partition's next owner could read
+ * the offset from before a committed transaction. A version that lacks require_stable therefore
+ * waits for the marker. No error takes the place of the offset: it would stop lag monitors. */
+struct old_fetch {
+    struct broker *broker;
+    struct net_request *req;
+    struct net_timer timer;
+    int64_t until_ms;
+    uint64_t since;
+};
+
+static void drop_old_fetch(void *arg)
+{
+    struct old_fetch *fetch = arg;
+    net_timer_stop(&fetch->timer);
+    net_request_close(fetch->req);
+}
+
+static void try_old_fetch(void *arg)
+{
+    struct old_fetch *fetch = arg;
+    const struct wire_offset_fetch_request *request = fetch->req->body;
+    const struct group_shard *shard = broker_groups_shard(fetch->broker->groups, request->group_id);
+    if (shard != NULL && net_now_ms(fetch->req->loop) < fetch->until_ms &&
+        !net_request_cancelled(fetch->req) &&
+        group_shard_fetch_is_early(shard, request, &fetch->since)) {
+        net_timer_set(&fetch->timer, FETCH_RETRY_MS);
+        net_request_on_close(fetch->req, drop_old_fetch, fetch);
+    } else {
+        reply_offsets(fetch->broker, fetch->req);
+    }
+}
+
+void broker_api_offset_fetch(void *broker, struct net_request *req)
+{
+    if (req->header.api_version >= FETCH_VERSION_STABLE) {
+        reply_offsets(broker, req);
+        return;
+    }
+    struct old_fetch *fetch = ARENA_NEW(&req->arena, struct old_fetch);
+    *fetch = (struct old_fetch){broker, req, .until_ms = net_now_ms(req->loop) + FETCH_WAIT_MS};
+    net_timer_init(&fetch->timer, req->loop, try_old_fetch, fetch);
+    try_old_fetch(fetch);
 }
 
 void broker_api_describe_groups(void *arg, struct net_request *req)

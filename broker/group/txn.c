@@ -47,6 +47,7 @@ enum err group_txn_hold(struct group_shard *shard, int64_t producer_id, uint64_t
         struct group_offset *o = group_offset_find_or_create(g, key.topic, key.partition);
         o->pending++;
         o->in_txn++;
+        o->held = sequence;
     }
     arena_fini(&arena);
     return error;

@@ -6,7 +6,7 @@ import struct
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from confluent_kafka import Consumer
+from confluent_kafka import Consumer, TopicPartition
 
 from lib import Cluster, Error, case, main, new_topic, produce_all, unique, wait_for
 from moves import move, raw, replicas
@@ -214,6 +214,26 @@ def a_busy_group_has_stable_offsets(cluster: Cluster) -> None:
 
 def consumer_of(cluster: Cluster, group: str) -> Consumer:
     return Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group})
+
+
+@case
+def old_versions_get_the_offsets_of_a_committed_transaction(cluster: Cluster) -> None:
+    """aiokafka and KafkaJS cannot ask for stable offsets, and would copy records twice."""
+    topic, group = new_topic(cluster, "copied"), unique("copier")
+    producer, consumer = producer_of(cluster, group), consumer_of(cluster, group)
+    with coordinator(cluster.bootstrap, group) as broker:
+        for offset in range(1, 6):
+            producer.begin_transaction()
+            producer.send_offsets_to_transaction([TopicPartition(topic, 0, offset)],
+                                                 consumer.consumer_group_metadata(), 60)
+            if offset == 5:  # an open transaction only delays them, and a client may leave
+                with coordinator(cluster.bootstrap, group) as impatient:
+                    impatient.send("OffsetFetch", 3, GroupId=group,
+                                   Topics=[{"Name": topic, "PartitionIndexes": [0]}])
+                assert offset_of(broker, group, topic, 3) == (0, 4)
+            producer.commit_transaction(60)
+            assert offset_of(broker, group, topic, 3) == (0, offset)
+    consumer.close()
 
 
 def next_value(consumer: Consumer) -> bytes:

@@ -50,6 +50,31 @@ START_TEST(refuses_who_has_no_producer_id)
 }
 END_TEST
 
+static bool is_early(const struct fix *f, int32_t partition, uint64_t *since)
+{
+    struct wire_offset_fetch_request_topics topic = {
+        .name = slice_str("t"), .partition_indexes = &partition, .partition_indexes_count = 1};
+    struct wire_offset_fetch_request request = {
+        .group_id = slice_str("g"), .topics = &topic, .topics_count = 1};
+    return group_shard_fetch_is_early(f->shard, &request, since);
+}
+
+START_TEST(an_old_fetch_waits_only_for_earlier_offsets_of_its_partitions)
+{
+    struct fix *f = fix_new();
+    uint64_t since = 0;
+    ck_assert_int_eq(txn_commit(f, 7, 0, 5), ERR_NONE);
+    ck_assert(is_early(f, 0, &since));
+    ck_assert(!is_early(f, 1, &since));
+    end(f, 7, true);
+    ck_assert(!is_early(f, 0, &since));
+    ck_assert_int_eq(txn_commit(f, 7, 0, 6), ERR_NONE);
+    ck_assert(!is_early(f, 0, &since));
+    ck_assert(is_early(f, 0, &(uint64_t){0}));
+    fix_free(f);
+}
+END_TEST
+
 START_TEST(marker_decides)
 {
     struct fix *f = fix_new();
@@ -201,6 +226,7 @@ int main(void)
 {
     TCase *tc = tcase_create("txn");
     tcase_add_test(tc, refuses_who_has_no_producer_id);
+    tcase_add_test(tc, an_old_fetch_waits_only_for_earlier_offsets_of_its_partitions);
     tcase_add_test(tc, marker_decides);
     tcase_add_test(tc, a_refused_offset_is_not_pending);
     tcase_add_test(tc, a_group_with_pending_offsets_does_not_expire);
