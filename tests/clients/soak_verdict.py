@@ -151,14 +151,12 @@ def judge_writes(verdict: Verdict, app: Application, log: Log) -> None:
 
 def excuses(app: Application, broker_logs: str) -> list[float]:
     """The times until which the group did not wait for a broker: the ends of the sessions of
-    members whose LeaveGroup had reached no coordinator, the first join after it had no member, and
-    KafkaJS's own rebalances."""
+    members whose LeaveGroup had reached no coordinator, and KafkaJS's own rebalances."""
     events = re.findall(rf"^(\S+)Z +\w+ +group: ([a-z ]+) group={re.escape(app.group)} (.*)",
                         broker_logs, re.MULTILINE)
     left = {rest.split(" reason=")[0] for _, event, rest in events if event == "member leaves"}
     return [datetime.fromisoformat(when + "+00:00").timestamp() for when, event, rest in events
             if (event in ("member expired", "member did not rejoin") and rest not in left)
-            or rest.startswith("from=Empty")
             or (app.library in REJOINS_AT_LEADER_MOVES and "the leader rejoins" in rest)]
 
 

@@ -1,6 +1,17 @@
 // The applications of soak.py: soak SERVERS NAME all|group.
 "use strict";
 const { Kafka, logLevel, Partitioners } = require("kafkajs");
+const Runner = require("kafkajs/src/consumer/runner");
+
+// The remedy of compatibility.md for fetchers that start after disconnect(), and spin for ever.
+const { fetch } = Runner.prototype;
+Runner.prototype.fetch = function (nodeId) {
+  if (!this.running) {
+    console.log("fatal consumer a fetcher has started after disconnect()");
+    throw new Error("the consumer has stopped");
+  }
+  return fetch.call(this, nodeId);
+};
 
 const [servers, name, which] = process.argv.slice(3);
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -81,7 +92,12 @@ function member(seconds, life) {
   }));
 }
 
-async function copy(producer, { topic, partition, messages }) {
+// `copied` has each partition's next offset: the remedy for a batch that is delivered twice.
+async function copy(producer, { topic, partition, messages: all }, copied) {
+  const messages = all.filter(({ offset }) => Number(offset) >= (copied.get(partition) ?? 0));
+  if (messages.length === 0) {
+    return;
+  }
   const offset = String(Number(messages[messages.length - 1].offset) + 1);
   const transaction = await producer.transaction();
   await transaction.send({
@@ -93,16 +109,18 @@ async function copy(producer, { topic, partition, messages }) {
     topics: [{ topic, partitions: [{ partition, offset }] }],
   });
   await transaction.commit();
+  copied.set(partition, Number(offset));
 }
 
 async function copier(producer) {
+  const copied = new Map();
   let hasFailed = false;
   await (await producer.transaction()).abort(); // ends its predecessor's transaction
   await consume(`${name}-copier`, 41, (fail) => ({
     autoCommit: false,
     eachBatch: async ({ batch }) => {
-      if (!hasFailed && batch.messages.length > 0) {
-        await copy(producer, batch).catch((error) => {
+      if (!hasFailed) {
+        await copy(producer, batch, copied).catch((error) => {
           hasFailed = true;
           fail(error);
         });

@@ -3,11 +3,13 @@ import asyncio
 import contextlib
 import importlib
 import itertools
+import logging
 import os
 import sys
 import threading
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor, wait
 from functools import partial
 from typing import Any
 
@@ -65,7 +67,25 @@ class Confluent:
             self.consumer.close()
 
 
+class Drops(logging.Handler):
+    """The threads in which kafka-python has dropped a request of a transaction."""
+
+    threads: list[threading.Thread] = []
+
+    def emit(self, record: logging.LogRecord) -> None:
+        if "find a node to send a transactional request" in record.msg:
+            self.threads.append(threading.current_thread())
+
+
 class KafkaPython(Confluent):
+    def unless_dropped(self, call: Callable[..., None], *arguments: Any) -> None:
+        """The remedy of compatibility.md, only for that fault."""
+        result = ThreadPoolExecutor(1).submit(call, *arguments)
+        while not wait([result], 5).done:
+            if self.producer._sender in Drops.threads:
+                raise TimeoutError("the library has dropped a request")
+        result.result()
+
     def open_producer(self, transactional_id: str | None) -> None:
         self.producer = library.KafkaProducer(bootstrap_servers=SERVERS, enable_idempotence=True,
                                               transactional_id=transactional_id)
@@ -83,14 +103,15 @@ class KafkaPython(Confluent):
             sent.get()
 
     def transaction(self, verb: str) -> None:
-        getattr(self.producer, f"{verb}_transaction")()
+        self.unless_dropped(getattr(self.producer, f"{verb}_transaction"))
 
     def poll(self) -> list[bytes]:
         self.polled = self.consumer.poll(1000)
         return [record.value for records in self.polled.values() for record in records]
 
     def send_offsets(self, group: str) -> None:
-        self.producer.send_offsets_to_transaction(
+        self.unless_dropped(
+            self.producer.send_offsets_to_transaction,
             {partition: library.OffsetAndMetadata(records[-1].offset + 1, "", -1)
              for partition, records in self.polled.items()}, group)
 
@@ -101,7 +122,14 @@ class KafkaPython(Confluent):
 
 
 class Aiokafka(Confluent):
+    """It has two remedies of compatibility.md: a rebalance waits for the copier's transaction, and
+    a stop() that has lost its coordinator is cancelled."""
+
     loop = asyncio.new_event_loop()
+
+    def __init__(self) -> None:
+        self.idle = asyncio.Event()  # all polled records are processed
+        self.idle.set()
 
     def run(self, call: Any) -> Any:
         return asyncio.run_coroutine_threadsafe(call, self.loop).result()
@@ -115,10 +143,20 @@ class Aiokafka(Confluent):
         self.run(start())
 
     def open_consumer(self, group: str, commits: bool) -> None:
+        idle = self.idle
+
+        class Listener(library.ConsumerRebalanceListener):  # type: ignore
+            async def on_partitions_revoked(self, _: Any) -> None:
+                await idle.wait()
+
+            def on_partitions_assigned(self, _: Any) -> None:
+                pass
+
         async def start() -> None:
             self.consumer = library.AIOKafkaConsumer(
-                "feed", bootstrap_servers=SERVERS, group_id=group, enable_auto_commit=commits,
+                bootstrap_servers=SERVERS, group_id=group, enable_auto_commit=commits,
                 isolation_level="read_committed")
+            self.consumer.subscribe(["feed"], listener=None if commits else Listener())
             await self.consumer.start()
         self.run(start())
 
@@ -130,7 +168,13 @@ class Aiokafka(Confluent):
         self.run(getattr(self.producer, f"{verb}_transaction")())
 
     def poll(self) -> list[bytes]:
-        self.polled = self.run(self.consumer.getmany(timeout_ms=1000))
+        async def take() -> Any:
+            self.idle.set()
+            polled = await self.consumer.getmany(timeout_ms=1000)
+            if polled:
+                self.idle.clear()
+            return polled
+        self.polled = self.run(take())
         return [record.value for records in self.polled.values() for record in records]
 
     def send_offsets(self, group: str) -> None:
@@ -139,9 +183,17 @@ class Aiokafka(Confluent):
             group))
 
     def close(self) -> None:
-        for client in self.consumer, self.producer:
-            if client is not None:
-                self.run(client.stop())
+        async def stop_consumer() -> None:
+            self.idle.set()
+            stop = asyncio.create_task(self.consumer.stop())
+            while not (await asyncio.wait([stop], timeout=2))[0]:
+                if self.consumer._coordinator.coordinator_id is None:
+                    say("fatal", "consumer", "stop() has lost its coordinator")
+                    stop.cancel()
+        if self.consumer is not None:
+            self.run(stop_consumer())
+        if self.producer is not None:
+            self.run(self.producer.stop())
 
 
 CLIENTS = {"confluent_kafka": Confluent, "kafka": KafkaPython, "aiokafka": Aiokafka}
@@ -216,6 +268,7 @@ APPLICATIONS: dict[str, Callable[[Confluent, str], None]] = {
     "member-a": partial(member, 23), "member-b": partial(member, 31), "plain": plain,
     "txn-a": partial(transactions, f"{NAME}-a"), "txn-b": partial(transactions, f"{NAME}-b"),
     "copier": copier}
+logging.getLogger("kafka.producer.sender").addHandler(Drops())
 for each in APPLICATIONS.items():
     if WHICH == "all" or each[0].startswith("member"):
         threading.Thread(target=for_ever, args=each).start()
