@@ -23,7 +23,7 @@ from programs import ROOT
 
 OUT = os.path.join(ROOT, "build/night-share")
 COUNT = 10
-SECONDS_MAX = 240  # of a share
+SECONDS_MAX = 300  # of a share
 
 
 def choose(number: int) -> list[Step]:

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/sanitizer.h"
 #include "cli/frame/cli.h"
 #include "store/store.h"
 
@@ -19,6 +20,14 @@ static void become_root(struct cli *cli)
         cli_fail(cli, "cannot become root again: %s", strerror(errno));
     }
     (void)setgroups(0, NULL);
+}
+
+/* LeakSanitizer traces the process at its exit, which it may not do under another effective id. */
+__attribute__((destructor)) static void let_sanitizer_trace(void)
+{
+    if (SANITIZER_IS_ON && getuid() == 0 && seteuid(0) != 0) {
+        _exit(1);
+    }
 }
 
 static bool become(const struct stat *owner)

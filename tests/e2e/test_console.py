@@ -402,7 +402,9 @@ def a_group_skips_nothing_that_is_there(cluster: Cluster) -> None:
     # The other topic is new to the group, so it begins at the end.
     assert consumed(cluster, topic, other, "-G", group, "-c", "1") == ["new partition"]
     assert [row["lag"] for row in group_of(cluster, group)["offsets"]] == [0, 0, 0]
-    assert not kafkas_consumer(cluster, topic, "--group", kafkas, "--timeout-ms", "4000")
+    # Kafka's tool skips the rest of the first partition. The coordinator has begun the added one.
+    assert kafkas_consumer(cluster, topic, "--group", kafkas, "--timeout-ms", "4000") == \
+        ["new partition"]
 
 
 @case
