@@ -446,7 +446,7 @@ def topics_come_and_go(cluster):
     topic_id = created[0]["topicId"]
     listed = {t["name"]: t for t in json_at(cluster, "topic", "list")}
     assert listed[name] == {"name": name, "partitions": 4, "replicationFactor": 3,
-                            "internal": False, "topicId": topic_id}
+                            "internal": False, "topicId": topic_id, "exposure": "nothing"}
     shown = json_at(cluster, "topic", "describe", name)
     assert len(shown) == 1 and shown[0]["topicId"] == topic_id
     assert shown[0]["configs"] == {"retention.ms": "1000", "cleanup.policy": "compact"}, shown
