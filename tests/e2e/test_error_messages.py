@@ -267,8 +267,9 @@ def limit_of_open_files() -> list[str]:
         def writes(is_done: Callable[[], bool]) -> bool:
             print("b", file=producer.stdin, flush=True)
             return is_done()
-        wait_for(lambda: writes(lambda: len(list(Path(node.path, "t-0").glob("*.log"))) > 1),
-                 PATIENCE_S, "a second segment")
+        # A write that is already appended would wait for its sync instead of failing.
+        print("b", file=producer.stdin, flush=True)
+        must("consume", "t", "--from-beginning", "--max-messages", "2", "-b", node.address)
         resource.prlimit(node.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
         wait_for(lambda: writes(lambda: "replica: append failed" in node.log()), PATIENCE_S,
                  "a failed write")

@@ -156,6 +156,7 @@ def a_list_survives_a_second_crash_but_no_unsynced_process_of(commit: str) -> No
     kill(cluster, *cluster.brokers)
     set_while_down(1000)
     start_all(cluster, bin_of(commit))
+    wait_until_listed(cluster, 0)
     synced = read_files(cluster, f"t-0/{0:020}.log")
     produce_all(cluster, "t", RECORDS)
     kill(cluster, *cluster.brokers)

@@ -36,7 +36,8 @@ class Relayed(External):
                 "listeners": listeners(NODES=relay.behind, CLIENT=port),
                 "advertised.listeners": listeners(NODES=relay.port, CLIENT=port),
                 "replica.fetch.wait.max.ms": "50",  # a relay passes on one request at a time
-                **{f"{topic}.{what}": "2" for topic in ("offsets.topic", "transaction.state.log")
+                **{f"{topic}.{what}": str(brokers)
+                   for topic in ("offsets.topic", "transaction.state.log")
                    for what in ("num.partitions", "replication.factor")}})
         for node in at.nodes:
             node.format()

@@ -26,7 +26,8 @@ static void set_partitions(struct fix *f, int32_t count)
         {METADATA_RECORD_FEATURE_LEVEL, .feature_level = {slice_str(METADATA_DEFAULTS_FEATURE), 1}},
         {METADATA_RECORD_FEATURE_LEVEL, .feature_level = {slice_str(METADATA_MIRROR_FEATURE), 1}},
         {METADATA_RECORD_MIRROR, .mirror = {.id = {7, 7}}},
-        {METADATA_RECORD_MIRRORED_TOPIC, .mirrored_topic = {.topic_id = {TOPIC, TOPIC}, .mirror_id = {7, 7}}}};
+        {METADATA_RECORD_MIRRORED_TOPIC,
+         .mirrored_topic = {.topic_id = {TOPIC, TOPIC}, .mirror_id = {7, 7}}}};
     struct metadata_image *plain = fix_image_new(&(struct fix_topic){"t", TOPIC, count}, 1);
     struct metadata_delta *d = metadata_delta_begin(plain);
     for (size_t i = 0; i < (is_mirrored ? ARRAY_LEN(records) : 1); i++) {
