@@ -40,12 +40,24 @@ static void build_batch(int64_t now_ms, const struct shard_append *append, struc
         options.base_sequence = 0; /* of no meaning here, but a producer has one */
     }
     struct wire_builder builder;
+    struct buf headers = {0};
     wire_builder_init(&builder, &options, out);
     for (size_t i = 0; i < append->records_count; i++) {
-        struct wire_record record = {
-            .timestamp = now_ms, .key = append->records[i].key, .value = append->records[i].value};
+        const struct shard_record *from = &append->records[i];
+        struct wire_record record = {.timestamp = now_ms, .key = from->key, .value = from->value};
+        if (!uuid_is_zero(from->topic_id)) {
+            uint8_t id[sizeof from->topic_id];
+            store_u64(id, from->topic_id.hi);
+            store_u64(id + sizeof(uint64_t), from->topic_id.lo);
+            buf_reset(&headers);
+            wire_record_header_put(&headers, slice_str(SHARD_TOPIC_ID_HEADER),
+                                   slice_of(id, sizeof id));
+            record.headers = buf_slice(&headers);
+            record.header_count = 1;
+        }
         wire_builder_add(&builder, &record);
     }
+    buf_fini(&headers);
     wire_builder_finish(&builder);
 }
 

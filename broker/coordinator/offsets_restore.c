@@ -153,7 +153,7 @@ static void download(struct offsets_restore *r)
 static size_t add_record(struct offsets_restore *r, struct shard_record record, struct arena *arena,
                          struct shard_append *append)
 {
-    if (group_shard_replay(r->host->shard, -1, record.key, record.value) != ERR_NONE) {
+    if (group_shard_replay(r->host->shard, -1, record) != ERR_NONE) {
         return 0;
     }
     append->records = GROW(arena, append->records, append->records_count);
@@ -179,7 +179,7 @@ static void append_some(struct offsets_restore *r)
                                 .topic = topic->name,
                                 .partition = entry.partition},
             &(struct group_offset_value){entry.offset, -1, entry.metadata,
-                                         broker_clock_latest_ms(r->broker), -1},
+                                         broker_clock_latest_ms(r->broker), -1, topic->id},
             &out.arena);
         bytes += add_record(r, record, &out.arena, &append);
     }
@@ -193,8 +193,9 @@ static void append_some(struct offsets_restore *r)
     r->has_marked = reader_left(&r->writing.entries) == 0 && r->writing.share == r->shares.count;
     if (r->has_marked) {
         append.records = GROW(&out.arena, append.records, append.records_count);
-        append.records[append.records_count++] = (struct shard_record){
-            slice_of(MARKER_KEY, sizeof MARKER_KEY), slice_of(MARKER_VALUE, sizeof MARKER_VALUE)};
+        append.records[append.records_count++] =
+            (struct shard_record){.key = slice_of(MARKER_KEY, sizeof MARKER_KEY),
+                                  .value = slice_of(MARKER_VALUE, sizeof MARKER_VALUE)};
     }
     out.appends = &append;
     shard_host_apply(r->host, &out);

@@ -61,8 +61,9 @@ static enum err replay(struct shard_host *host, const struct wire_batch *batch,
     if (wire_batch_has(batch, WIRE_BATCH_CONTROL)) {
         return ERR_NONE;
     }
-    enum err e = share_state_shard_replay(host->shard, record->offset,
-                                          (struct shard_record){record->key, record->value});
+    enum err e =
+        share_state_shard_replay(host->shard, record->offset,
+                                 (struct shard_record){.key = record->key, .value = record->value});
     return e == ERR_NONE ? ERR_NONE : ERR_INVALID_RECORD; /* no fault of the disk */
 }
 

@@ -59,11 +59,10 @@ static void keep(struct state_records *out, const struct state_record *record)
     struct state_record *kept = &out->list[out->count++];
     *kept = *record;
     kept->batch.bytes = SLICE_NULL;
-    kept->record.headers = SLICE_NULL;
-    kept->record.header_count = 0;
     if (wire_batch_compression(&record->batch) == WIRE_COMPRESSION_NONE) {
         kept->record.key = arena_dup(&out->arena, record->record.key);
         kept->record.value = arena_dup(&out->arena, record->record.value);
+        kept->record.headers = arena_dup(&out->arena, record->record.headers);
     }
 }
 

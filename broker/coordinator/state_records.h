@@ -7,8 +7,8 @@
 #include "proto/kafka/batch.h"
 
 struct state_record {
-    struct wire_record record; /* without headers */
-    struct wire_batch batch;   /* the header alone */
+    struct wire_record record;
+    struct wire_batch batch; /* the header alone */
 };
 
 /* Owns what its records have, and so takes no more than the state that they become, about, however

@@ -15,12 +15,14 @@
 #include "metadata/mirror.h"
 
 /* The topic's newest offset of those that were committed by `until_ms`, or NULL. */
-static const struct group_offset *newest_offset(const struct group_topic *topic, int64_t until_ms)
+static const struct group_offset *newest_offset(const struct group *g,
+                                                const struct group_topic *topic, int64_t until_ms)
 {
+    struct group_current_topic current = group_current_topic(g->shard, topic->name);
     const struct group_offset *newest = NULL;
     size_t at = 0;
     for (const struct group_offset *o; (o = map_next(&topic->offsets, &at)) != NULL;) {
-        if (group_offset_is_visible(o, false) && o->commit_ms <= until_ms &&
+        if (group_offset_is_visible(o, current) && o->commit_ms <= until_ms &&
             (newest == NULL || o->commit_ms > newest->commit_ms)) {
             newest = o;
         }
@@ -64,14 +66,15 @@ static struct group_pending_append *append_from(struct step *s, const struct gro
 static void write_topic(struct step *s, const struct group *g, const struct group_topic *topic)
 {
     const struct metadata_topic *known = group_topic_by_name(s->shard, topic->name);
-    const struct group_offset *newest = newest_offset(topic, INT64_MAX);
+    const struct group_offset *newest = newest_offset(g, topic, INT64_MAX);
     if (known == NULL || newest == NULL || g->state == GROUP_STATE_DEAD) {
         return;
     }
     struct group_offset_value value = {.leader_epoch = -1,
                                        .metadata = slice_str(""),
                                        .commit_ms = newest->commit_ms,
-                                       .expire_ms = newest->expire_ms};
+                                       .expire_ms = newest->expire_ms,
+                                       .topic_id = group_topic_id_to_store(s->shard, topic->name)};
     struct group_key key = {.kind = GROUP_KEY_OFFSET, .group = g->id, .topic = topic->name};
     struct group_pending_append *p = NULL;
     for (key.partition = topic->added_from; key.partition < known->partition_count;
@@ -120,7 +123,7 @@ static bool was_missed(const struct group *g, const struct group_topic *topic,
     struct arena arena = {0};
     struct group_key key = {.kind = GROUP_KEY_OFFSET, .group = g->id, .topic = topic->name};
     int32_t count = group_topic_by_id(g->shard, growth->topic_id)->partition_count;
-    bool is_missed = newest_offset(topic, growth->seen_ms) != NULL;
+    bool is_missed = newest_offset(g, topic, growth->seen_ms) != NULL;
     for (key.partition = growth->from; is_missed && key.partition < count; key.partition++) {
         struct slice bytes = group_records_offset_tombstone(&key, &arena).key;
         is_missed = map_get(&g->shard->deleted_keys, bytes) == NULL;

@@ -1,5 +1,6 @@
 /* OffsetCommit and TxnOffsetCommit: checked against the group, written, answered at commit. */
 #include "broker/group/mirrored.h"
+#include "broker/group/orphans.h"
 #include "broker/group/records.h"
 #include "broker/group/type.h"
 
@@ -90,6 +91,7 @@ static enum err commit_one(struct step *s, struct group_pending_append *p,
     if (slice_is_null(value.metadata)) {
         value.metadata = slice_str("");
     }
+    value.topic_id = group_topic_id_to_store(s->shard, key->topic);
     group_append_record(p, group_records_offset(key, &value, &p->arena));
     return ERR_NONE;
 }

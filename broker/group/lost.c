@@ -10,7 +10,7 @@ void group_lost_keep(struct group *g, const struct group_pending_append *p)
                 g->lost = group_append_new(p->shard);
             }
             struct slice key = arena_dup(&g->lost->arena, p->effect.records[i].key);
-            group_append_record(g->lost, (struct shard_record){key, SLICE_NULL});
+            group_append_record(g->lost, (struct shard_record){.key = key});
         }
     }
 }
@@ -19,7 +19,7 @@ void group_lost_write(const struct group *g, struct group_pending_append *p)
 {
     for (size_t i = 0; g->lost != NULL && i < g->lost->effect.records_count; i++) {
         struct slice key = arena_dup(&p->arena, g->lost->effect.records[i].key);
-        group_append_record(p, (struct shard_record){key, SLICE_NULL});
+        group_append_record(p, (struct shard_record){.key = key});
     }
 }
 

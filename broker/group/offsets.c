@@ -76,12 +76,12 @@ void group_offsets_free(struct group *g)
 }
 
 enum err group_offset_replay(struct group *g, const struct group_key *key, uint64_t sequence,
-                             struct slice bytes)
+                             struct shard_record record)
 {
     struct arena arena = {0};
     struct group_offset_value value = {0};
-    bool tombstone = slice_is_null(bytes);
-    enum err error = tombstone ? ERR_NONE : group_records_offset_value(bytes, &arena, &value);
+    bool tombstone = slice_is_null(record.value);
+    enum err error = tombstone ? ERR_NONE : group_records_offset_value(record, &arena, &value);
     if (error == ERR_NONE) {
         struct group_offset *o = group_offset_find_or_create(g, key->topic, key->partition);
         if (sequence > o->sequence) {
@@ -96,6 +96,7 @@ enum err group_offset_replay(struct group *g, const struct group_key *key, uint6
             o->leader_epoch = value.leader_epoch;
             o->commit_ms = value.commit_ms;
             o->expire_ms = value.expire_ms;
+            o->topic_id = value.topic_id;
             o->metadata = group_own(value.metadata);
         }
         group_offset_maybe_drop(g, key->topic, key->partition);

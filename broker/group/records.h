@@ -1,7 +1,8 @@
 /* The records of `__consumer_offsets` in Kafka's own bytes: a big-endian i16 version, then the
  * fields. Written: OffsetCommit key 1 / value 3 (value 1 with an explicit expiry), GroupMetadata
  * key 2 / value 3, as Apache Kafka 2.3 and later read them; value 2 while the log may go back to an
- * older release. Read: every version of those. */
+ * older release. Read: every version of those. An offset's topic id is in a header of its record.
+ */
 #ifndef BROKER_GROUP_RECORDS_H
 #define BROKER_GROUP_RECORDS_H
 
@@ -42,12 +43,13 @@ struct group_offset_value {
     int32_t leader_epoch; /* -1: unknown */
     struct slice metadata;
     int64_t commit_ms;
-    int64_t expire_ms; /* -1: by the group's retention */
+    int64_t expire_ms;    /* -1: by the group's retention */
+    struct uuid topic_id; /* zero: unknown */
 };
 
 /* Errors: CORRUPT. */
 enum err MUST_USE group_records_key(struct slice key, struct arena *arena, struct group_key *out);
-enum err MUST_USE group_records_offset_value(struct slice value, struct arena *arena,
+enum err MUST_USE group_records_offset_value(struct shard_record record, struct arena *arena,
                                              struct group_offset_value *out);
 enum err MUST_USE group_records_group_value(struct slice value, struct arena *arena,
                                             struct wire_group_metadata_value *out);

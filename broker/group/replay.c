@@ -29,10 +29,10 @@ static void displace_skipped(struct group_shard *shard, struct slice id,
 }
 
 static enum err replay_offset(struct group_shard *shard, const struct group_key *key,
-                              uint64_t sequence, struct slice value)
+                              uint64_t sequence, struct shard_record record)
 {
     struct group *g = group_find_or_create(shard, key->group);
-    enum err error = group_offset_replay(g, key, sequence, value);
+    enum err error = group_offset_replay(g, key, sequence, record);
     group_maybe_forget(g);
     return error;
 }
@@ -180,23 +180,22 @@ enum err group_replay_record(struct group_shard *shard, int64_t producer_id, uin
         if (producer_id >= 0 && !slice_is_null(record.value)) {
             error = group_txn_hold(shard, producer_id, sequence, record);
         } else {
-            error = replay_offset(shard, &key, sequence, record.value);
+            error = replay_offset(shard, &key, sequence, record);
         }
     }
     arena_fini(&arena);
     return error;
 }
 
-enum err group_shard_replay(struct group_shard *shard, int64_t producer_id, struct slice key,
-                            struct slice value)
+enum err group_shard_replay(struct group_shard *shard, int64_t producer_id,
+                            struct shard_record record)
 {
     ASSERT(shard->phase == GROUP_SHARD_LOADING);
-    struct shard_record record = {key, value};
     enum err error = group_replay_record(shard, producer_id, shard->next_sequence++, record);
     if (error != ERR_NONE) {
         log_error(shard->log, "group", "record is not readable",
                   "record=%" PRIu64 " key_bytes=%zu value_bytes=%zu", shard->next_sequence - 1,
-                  key.len, value.len);
+                  record.key.len, record.value.len);
     }
     return error;
 }

@@ -29,6 +29,7 @@ static void hand_out(struct step *s, const struct group_pending_append *p)
     for (size_t i = 0; i < p->effect.records_count; i++) {
         effect->records[i].key = arena_dup(arena, p->effect.records[i].key);
         effect->records[i].value = arena_dup(arena, p->effect.records[i].value);
+        effect->records[i].topic_id = p->effect.records[i].topic_id;
     }
     if (s->out->appends_last == NULL) {
         s->out->appends = effect;

@@ -65,7 +65,7 @@ void group_tombstone_displaced(struct tombstones *t)
         struct slice key = shard->displaced->effect.records[left].key;
         if (map_remove(&shard->displaced_keys, key) != NULL) {
             struct group_pending_append *p = room(t);
-            group_append_record(p, (struct shard_record){arena_dup(&p->arena, key), SLICE_NULL});
+            group_append_record(p, (struct shard_record){.key = arena_dup(&p->arena, key)});
         }
     }
 }

@@ -5,8 +5,8 @@
 static void record_free(struct group_txn_record *r)
 {
     list_remove(&r->node);
-    group_disown(&r->key);
-    group_disown(&r->value);
+    group_disown(&r->record.key);
+    group_disown(&r->record.value);
     mem_free(r);
 }
 
@@ -28,7 +28,7 @@ enum err group_txn_hold(struct group_shard *shard, int64_t producer_id, uint64_t
     /* Read now: the marker cannot fail any more. */
     enum err error = group_records_key(record.key, &arena, &key);
     if (error == ERR_NONE) {
-        error = group_records_offset_value(record.value, &arena, &value);
+        error = group_records_offset_value(record, &arena, &value);
     }
     if (error == ERR_NONE) {
         struct group_txn *t = map_get(&shard->transactions, MAP_KEY(producer_id));
@@ -40,8 +40,9 @@ enum err group_txn_hold(struct group_shard *shard, int64_t producer_id, uint64_t
         }
         struct group_txn_record *r = MEM_NEW(struct group_txn_record);
         r->sequence = sequence;
-        r->key = group_own(record.key);
-        r->value = group_own(record.value);
+        r->record.key = group_own(record.key);
+        r->record.value = group_own(record.value);
+        r->record.topic_id = record.topic_id;
         list_add_tail(&t->records, &r->node);
         struct group *g = group_find_or_create(shard, key.group);
         struct group_offset *o = group_offset_find_or_create(g, key.topic, key.partition);
@@ -59,7 +60,7 @@ static void release(struct group_shard *shard, struct group_txn_record *r, bool 
 {
     struct arena arena = {0};
     struct group_key key;
-    enum err error = group_records_key(r->key, &arena, &key);
+    enum err error = group_records_key(r->record.key, &arena, &key);
     ASSERT(error == ERR_NONE);
     struct group *g = group_find(shard, key.group);
     struct group_offset *o = group_offset_find(g, key.topic, key.partition);
@@ -67,7 +68,7 @@ static void release(struct group_shard *shard, struct group_txn_record *r, bool 
     o->pending--;
     o->in_txn--;
     if (commit) {
-        error = group_offset_replay(g, &key, r->sequence, r->value);
+        error = group_offset_replay(g, &key, r->sequence, r->record);
         ASSERT(error == ERR_NONE);
     } else {
         group_offset_maybe_drop(g, key.topic, key.partition);

@@ -25,7 +25,7 @@ static struct slice encode_key(int16_t type, struct share_key key, struct arena 
 
 struct shard_record share_record_tombstone(const struct share_entry *entry, struct arena *arena)
 {
-    return (struct shard_record){encode_key(SHARE_STATE_SNAPSHOT, entry->key, arena), SLICE_NULL};
+    return (struct shard_record){.key = encode_key(SHARE_STATE_SNAPSHOT, entry->key, arena)};
 }
 
 struct shard_record share_record_snapshot(const struct share_entry *entry, int64_t wall_ms,
@@ -42,9 +42,10 @@ struct shard_record share_record_snapshot(const struct share_entry *entry, int64
         .write_timestamp = wall_ms,
         .state_batches = share_ranges_to_wire(s->ranges.items, s->ranges.count, arena),
         .state_batches_count = (int32_t)s->ranges.count};
-    return (struct shard_record){encode_key(SHARE_STATE_SNAPSHOT, entry->key, arena),
-                                 wire_encode_prefixed(&wire_msg_share_snapshot_value, VALUE_VERSION,
-                                                      VALUE_VERSION, &value, arena)};
+    return (struct shard_record){.key = encode_key(SHARE_STATE_SNAPSHOT, entry->key, arena),
+                                 .value = wire_encode_prefixed(&wire_msg_share_snapshot_value,
+                                                               VALUE_VERSION, VALUE_VERSION, &value,
+                                                               arena)};
 }
 
 struct shard_record share_record_update(const struct share_change *change, struct arena *arena)
@@ -57,9 +58,10 @@ struct shard_record share_record_update(const struct share_change *change, struc
         .delivery_complete_count = s->state.complete_count,
         .state_batches = share_ranges_to_wire(change->written.items, change->written.count, arena),
         .state_batches_count = (int32_t)change->written.count};
-    return (struct shard_record){encode_key(SHARE_STATE_UPDATE, change->entry->key, arena),
-                                 wire_encode_prefixed(&wire_msg_share_update_value, VALUE_VERSION,
-                                                      VALUE_VERSION, &value, arena)};
+    return (struct shard_record){.key = encode_key(SHARE_STATE_UPDATE, change->entry->key, arena),
+                                 .value = wire_encode_prefixed(&wire_msg_share_update_value,
+                                                               VALUE_VERSION, VALUE_VERSION, &value,
+                                                               arena)};
 }
 
 /* ---- replaying ---- */

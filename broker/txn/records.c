@@ -19,7 +19,7 @@ static struct slice encode_key(struct slice id, struct arena *arena)
 
 struct shard_record txn_record_tombstone(struct slice id, struct arena *arena)
 {
-    return (struct shard_record){encode_key(id, arena), SLICE_NULL};
+    return (struct shard_record){.key = encode_key(id, arena)};
 }
 
 /* Sorted by topic, so that each has its partitions beside each other. */
@@ -64,9 +64,9 @@ struct shard_record txn_record_encode(struct slice id, const struct txn_data *da
         value.client_transaction_version = data->v2 ? CLIENT_V2 : 0;
     }
     int16_t version = level >= 1 ? VALUE_FLEXIBLE : VALUE_CLASSIC;
-    return (struct shard_record){
-        encode_key(id, arena),
-        wire_encode_prefixed(&wire_msg_transaction_log_value, version, version, &value, arena)};
+    return (struct shard_record){.key = encode_key(id, arena),
+                                 .value = wire_encode_prefixed(&wire_msg_transaction_log_value,
+                                                               version, version, &value, arena)};
 }
 
 enum err txn_record_key(struct slice key, struct arena *arena, struct slice *id)

@@ -3,10 +3,16 @@
 #define PROTO_KAFKA_SHARD_APPEND_H
 
 #include "base/slice.h"
+#include "base/uuid.h"
+
+#define SHARD_TOPIC_ID_HEADER "topic_id"
 
 struct shard_record {
     struct slice key;
     struct slice value; /* null: a tombstone */
+    /* Of a committed offset; zero: none. It is stored in the header SHARD_TOPIC_ID_HEADER, since
+     * Kafka before 3.0, and monitors, reject the version of the value that has it. */
+    struct uuid topic_id;
 };
 
 /* One batch. */

@@ -32,7 +32,7 @@ def a_new_topic_does_not_inherit_offsets() -> None:
     cluster = Cluster(controllers=1, brokers=2, overrides=[
         "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1"])
     cluster.start()
-    topics = [create_topic(cluster, name, replicas=1) for name in ("kept", "again")]
+    topics = [create_topic(cluster, name, replicas=1) for name in ("kept", "again", "meanwhile")]
     with coordinator(cluster.bootstrap, "g") as broker:
         assert not commit(broker, topics)
     down = cluster.leader_of("__consumer_offsets", 0)
@@ -40,7 +40,9 @@ def a_new_topic_does_not_inherit_offsets() -> None:
     cluster.stop(down)
     assert dumped_offsets(cluster).count('"version":"3","data":{"offset":500') == len(topics)
     with cluster.connect(cluster.port(other)) as broker:
-        assert not errors(broker.call("DeleteTopics", 5, TopicNames=["again"], TimeoutMs=20000))
+        assert not errors(broker.call("DeleteTopics", 5, TopicNames=topics[1:], TimeoutMs=20000))
+        assert not errors(broker.call("CreateTopics", 5, timeoutMs=20000, Topics=[
+            {"Name": "meanwhile", "NumPartitions": 1, "ReplicationFactor": 1}]))
     cluster.start(down)
     with coordinator(cluster.bootstrap, "g") as broker:
         create_topic(cluster, "again", replicas=1)

@@ -38,8 +38,8 @@ struct shard_record consumer_record_group(const struct consumer_group *cg, struc
 {
     struct wire_consumer_group_metadata_value v = {cg->epoch, cg->metadata_hash};
     return (struct shard_record){
-        group_key(KEY_GROUP, cg->group->id, arena),
-        group_records_encode(&wire_msg_consumer_group_metadata_value, VALUE, &v, arena)};
+        .key = group_key(KEY_GROUP, cg->group->id, arena),
+        .value = group_records_encode(&wire_msg_consumer_group_metadata_value, VALUE, &v, arena)};
 }
 
 static void fill_classic(const struct consumer_member *m,
@@ -78,8 +78,9 @@ struct shard_record consumer_record_member(const struct consumer_member *m, stru
         fill_classic(m, &v, arena);
     }
     return (struct shard_record){
-        member_key(KEY_MEMBER, m, arena),
-        group_records_encode(&wire_msg_consumer_group_member_metadata_value, VALUE, &v, arena)};
+        .key = member_key(KEY_MEMBER, m, arena),
+        .value =
+            group_records_encode(&wire_msg_consumer_group_member_metadata_value, VALUE, &v, arena)};
 }
 
 struct shard_record consumer_record_target_epoch(const struct consumer_group *cg,
@@ -88,9 +89,9 @@ struct shard_record consumer_record_target_epoch(const struct consumer_group *cg
     struct wire_consumer_group_target_assignment_metadata_value v = {
         .assignment_epoch = cg->target_epoch, .assignment_timestamp = cg->assigned_ms};
     return (struct shard_record){
-        group_key(KEY_TARGET_EPOCH, cg->group->id, arena),
-        group_records_encode(&wire_msg_consumer_group_target_assignment_metadata_value, VALUE, &v,
-                             arena)};
+        .key = group_key(KEY_TARGET_EPOCH, cg->group->id, arena),
+        .value = group_records_encode(&wire_msg_consumer_group_target_assignment_metadata_value,
+                                      VALUE, &v, arena)};
 }
 
 struct shard_record consumer_record_target(const struct consumer_member *m, struct arena *arena)
@@ -98,9 +99,9 @@ struct shard_record consumer_record_target(const struct consumer_member *m, stru
     struct wire_consumer_group_target_assignment_member_value v = {0};
     v.topic_partitions = group_set_to_wire(&m->target, arena, &v.topic_partitions_count);
     return (struct shard_record){
-        member_key(KEY_TARGET, m, arena),
-        group_records_encode(&wire_msg_consumer_group_target_assignment_member_value, VALUE, &v,
-                             arena)};
+        .key = member_key(KEY_TARGET, m, arena),
+        .value = group_records_encode(&wire_msg_consumer_group_target_assignment_member_value,
+                                      VALUE, &v, arena)};
 }
 
 static struct HELD *held_of(const struct consumer_member *m, const struct group_set *set,
@@ -133,9 +134,9 @@ struct shard_record consumer_record_current(const struct consumer_member *m, str
     v.partitions_pending_revocation =
         (void *)held_of(m, &m->revoking, arena, &v.partitions_pending_revocation_count);
     return (struct shard_record){
-        member_key(KEY_CURRENT, m, arena),
-        group_records_encode(&wire_msg_consumer_group_current_member_assignment_value, VALUE, &v,
-                             arena)};
+        .key = member_key(KEY_CURRENT, m, arena),
+        .value = group_records_encode(&wire_msg_consumer_group_current_member_assignment_value,
+                                      VALUE, &v, arena)};
 }
 
 void consumer_tombstones_member(const struct consumer_member *m, struct group_pending_append *p)
@@ -147,7 +148,7 @@ void consumer_tombstones_member(const struct consumer_member *m, struct group_pe
         member_key(KEY_MEMBER, m, arena),
     };
     for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
-        group_append_record(p, (struct shard_record){keys[i], SLICE_NULL});
+        group_append_record(p, (struct shard_record){.key = keys[i]});
     }
 }
 
@@ -158,7 +159,7 @@ void consumer_tombstones_group(struct slice group_id, struct group_pending_appen
         group_key(KEY_GROUP, group_id, &p->arena),
     };
     for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
-        group_append_record(p, (struct shard_record){keys[i], SLICE_NULL});
+        group_append_record(p, (struct shard_record){.key = keys[i]});
     }
 }
 

@@ -25,7 +25,8 @@ static void add(struct group_pending_append *p, struct slice key, const struct w
                 const void *value)
 {
     group_append_record(
-        p, (struct shard_record){key, group_records_encode(form, 0, value, &p->arena)});
+        p, (struct shard_record){.key = key,
+                                 .value = group_records_encode(form, 0, value, &p->arena)});
 }
 
 void share_group_record_epoch(const struct share_group *sg, struct group_pending_append *p)
@@ -108,7 +109,7 @@ void share_member_tombstones(const struct share_member *m, struct group_pending_
 {
     static const int16_t KEYS[] = {SHARE_KEY_CURRENT, SHARE_KEY_TARGET, SHARE_KEY_MEMBER};
     for (size_t i = 0; i < ARRAY_LEN(KEYS); i++) {
-        group_append_record(p, (struct shard_record){member_key(KEYS[i], m, p), SLICE_NULL});
+        group_append_record(p, (struct shard_record){.key = member_key(KEYS[i], m, p)});
     }
 }
 
@@ -116,7 +117,7 @@ void share_group_tombstones(const struct group *g, struct group_pending_append *
 {
     static const int16_t KEYS[] = {SHARE_KEY_TARGET_EPOCH, SHARE_KEY_STATES, SHARE_KEY_GROUP};
     for (size_t i = 0; i < ARRAY_LEN(KEYS); i++) {
-        group_append_record(p, (struct shard_record){group_key(KEYS[i], g, p), SLICE_NULL});
+        group_append_record(p, (struct shard_record){.key = group_key(KEYS[i], g, p)});
     }
 }
 

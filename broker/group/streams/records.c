@@ -12,7 +12,7 @@ static void add(struct group_pending_append *p, enum streams_key type, const str
 {
     struct slice key = group_records_typed_key(
         (int16_t)type, g->id, member == NULL ? SLICE_NULL : member->base.id, &p->arena);
-    group_append_record(p, (struct shard_record){key, value});
+    group_append_record(p, (struct shard_record){.key = key, .value = value});
 }
 
 void streams_record_group(const struct streams_group *sg, struct group_pending_append *p)

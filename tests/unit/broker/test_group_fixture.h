@@ -20,7 +20,13 @@ struct fix_record {
     struct slice key;
     struct slice value;
     int64_t producer_id;
+    struct uuid topic_id;
 };
+
+static inline struct shard_record fix_shard_record(const struct fix_record *r)
+{
+    return (struct shard_record){r->key, r->value, r->topic_id};
+}
 
 struct fix_append {
     uint64_t id;
@@ -93,9 +99,10 @@ static inline void fix_take_append(struct fix *f, const struct shard_append *app
     *a = (struct fix_append){append->id, f->written_count, append->records_count, true};
     for (size_t i = 0; i < append->records_count; i++) {
         ck_assert_uint_lt(f->written_count, FIX_MAX);
-        f->written[f->written_count++] = (struct fix_record){
-            arena_dup(&f->arena, append->records[i].key),
-            arena_dup(&f->arena, append->records[i].value), append->producer_id};
+        f->written[f->written_count++] =
+            (struct fix_record){arena_dup(&f->arena, append->records[i].key),
+                                arena_dup(&f->arena, append->records[i].value), append->producer_id,
+                                append->records[i].topic_id};
     }
 }
 
@@ -196,7 +203,7 @@ static inline void fix_replay(const struct fix *f, const struct fix_record *log,
     for (size_t i = 0; i < count; i++) {
         const struct fix_record *r = &log[i];
         enum err e =
-            gone[i] ? ERR_NONE : group_shard_replay(f->shard, r->producer_id, r->key, r->value);
+            gone[i] ? ERR_NONE : group_shard_replay(f->shard, r->producer_id, fix_shard_record(r));
         ck_assert_int_eq(e, ERR_NONE);
     }
     mem_free(gone);

@@ -1,4 +1,5 @@
 /* Offsets whose topic was deleted without their coordinator removing them. */
+#include "metadata/defaults.h"
 #include "metadata/way_back.h"
 #include "tests/unit/broker/test_group_consumer_fixture.h"
 
@@ -21,15 +22,17 @@ static struct fix *start(void)
     return f;
 }
 
+/* Ids are stored only if a feature is on that ends the way back to ZooKeeper. */
 static void fail_over(struct fix *f, const struct fix_topic *topics, enum metadata_stage stage)
 {
     struct metadata_image *plain = fix_image_new(topics, 2);
     struct metadata_delta *d = metadata_delta_begin(plain);
+    struct metadata_record record = {METADATA_RECORD_FEATURE_LEVEL,
+                                     .feature_level = {slice_str(METADATA_DEFAULTS_FEATURE), 1}};
     if (stage != METADATA_STAGE_NONE) {
-        struct metadata_record record = metadata_stage_record(stage);
-        ck_assert_int_eq(metadata_delta_replay(d, metadata_image_offset(plain) + 1, &record),
-                         ERR_NONE);
+        record = metadata_stage_record(stage);
     }
+    ck_assert_int_eq(metadata_delta_replay(d, metadata_image_offset(plain) + 1, &record), ERR_NONE);
     struct metadata_image *image = metadata_delta_finish(d);
     f->image = image;
     fix_failover(f);
@@ -74,11 +77,71 @@ START_TEST(they_are_removed_after_loading)
 }
 END_TEST
 
-START_TEST(another_topic_id_proves_no_deletion)
+START_TEST(an_offset_without_a_topic_id_stays)
 {
     struct fix *f = start();
     fail_over(f, CREATED_AGAIN, METADATA_STAGE_NONE);
     ck_assert_int_eq(stored(f), 500);
+    fix_free(f);
+}
+END_TEST
+
+static struct fix *start_with_ids(enum metadata_stage stage)
+{
+    struct fix *f = fix_new();
+    fail_over(f, BEFORE, stage);
+    commit(f, "kept", 1);
+    commit(f, "t", 500);
+    return f;
+}
+
+START_TEST(an_offset_with_another_topic_id_is_removed)
+{
+    struct fix *f = start_with_ids(METADATA_STAGE_NONE);
+    fail_over(f, BEFORE, METADATA_STAGE_NONE);
+    ck_assert_int_eq(fetched(f), 500);
+    fail_over(f, CREATED_AGAIN, METADATA_STAGE_NONE);
+    ck_assert_int_eq(fetched(f), -1);
+    ck_assert_int_eq(stored(f), -1);
+    fail_over(f, CREATED_AGAIN, METADATA_STAGE_NONE);
+    commit(f, "t", 7);
+    fail_over(f, CREATED_AGAIN, METADATA_STAGE_NONE);
+    ck_assert_int_eq(fetched(f), 7);
+    fix_free(f);
+}
+END_TEST
+
+START_TEST(no_topic_id_is_stored_while_the_logs_may_go_back_to_zookeeper)
+{
+    struct fix *f = start_with_ids(_i == 0 ? METADATA_STAGE_COPIED : METADATA_STAGE_FINALIZED);
+    fail_over(f, CREATED_AGAIN, METADATA_STAGE_NONE);
+    ck_assert_int_eq(fetched(f), 500);
+    fix_free(f);
+}
+END_TEST
+
+START_TEST(a_transaction_that_ends_later_brings_no_orphan_back)
+{
+    struct fix *f = start_with_ids(METADATA_STAGE_NONE);
+    f->written[f->written_count - 1].producer_id = 9;
+    fail_over(f, _i == 0 ? BEFORE : CREATED_AGAIN, METADATA_STAGE_NONE);
+    group_shard_end_transaction(f->shard, 9, true);
+    ck_assert_int_eq(fetched(f), _i == 0 ? 500 : -1);
+    fix_free(f);
+}
+END_TEST
+
+START_TEST(the_topic_id_in_a_value_of_kafka_counts)
+{
+    struct fix *f = start();
+    struct wire_offset_commit_value value = {
+        .offset = 500, .metadata = slice_str(""), .expire_timestamp = -1, .topic_id = {2, 2}};
+    f->written[f->written_count - 1].value =
+        wire_encode_prefixed(&wire_msg_offset_commit_value, 4, 4, &value, &f->arena);
+    fail_over(f, BEFORE, METADATA_STAGE_NONE);
+    ck_assert_int_eq(fetched(f), 500);
+    fail_over(f, CREATED_AGAIN, METADATA_STAGE_NONE);
+    ck_assert_int_eq(stored(f), -1);
     fix_free(f);
 }
 END_TEST
@@ -92,7 +155,7 @@ START_TEST(a_coordinator_that_catches_up_ignores_earlier_deletions)
     f->shard = group_shard_new(&f->config, NULL);
     fix_topics(f, CREATED_AGAIN, 2);
     for (size_t i = 0; i < f->written_count; i++) {
-        ck_assert_int_eq(group_shard_replay(f->shard, -1, f->written[i].key, f->written[i].value),
+        ck_assert_int_eq(group_shard_replay(f->shard, -1, fix_shard_record(&f->written[i])),
                          ERR_NONE);
     }
     group_shard_topics_deleted(f->shard, &name, 1, f->now, &f->out);
@@ -151,7 +214,11 @@ int main(void)
 {
     TCase *tc = tcase_create("orphans");
     tcase_add_test(tc, they_are_removed_after_loading);
-    tcase_add_test(tc, another_topic_id_proves_no_deletion);
+    tcase_add_test(tc, an_offset_without_a_topic_id_stays);
+    tcase_add_test(tc, an_offset_with_another_topic_id_is_removed);
+    tcase_add_loop_test(tc, no_topic_id_is_stored_while_the_logs_may_go_back_to_zookeeper, 0, 2);
+    tcase_add_loop_test(tc, a_transaction_that_ends_later_brings_no_orphan_back, 0, 2);
+    tcase_add_test(tc, the_topic_id_in_a_value_of_kafka_counts);
     tcase_add_test(tc, a_coordinator_that_catches_up_ignores_earlier_deletions);
     tcase_add_test(tc, nothing_is_removed_until_a_migration_is_finalized);
     tcase_add_test(tc, they_are_hidden_until_a_failed_removal_is_repeated);

@@ -15,8 +15,10 @@ static struct group_shard *load(struct world *w, struct group_effects *out)
     struct group_shard *shard = group_shard_new(&w->config, NULL);
     bool *gone = compacted(w->log, sizeof *w->log, w->log_count, w->config.seed);
     for (size_t i = 0; i < w->log_count; i++) {
-        enum err e =
-            gone[i] ? ERR_NONE : group_shard_replay(shard, -1, w->log[i].key, w->log[i].value);
+        enum err e = gone[i] ? ERR_NONE
+                             : group_shard_replay(shard, -1,
+                                                  (struct shard_record){.key = w->log[i].key,
+                                                                        .value = w->log[i].value});
         ck_assert_int_eq(e, ERR_NONE);
     }
     mem_free(gone);

@@ -6,7 +6,7 @@ static const struct fix_who SIMPLE = {.generation = -1};
 
 static enum err replay(struct fix *f, struct slice key, struct slice value)
 {
-    return group_shard_replay(f->shard, -1, key, value);
+    return group_shard_replay(f->shard, -1, (struct shard_record){.key = key, .value = value});
 }
 
 static struct fix *loading(void)

@@ -629,8 +629,8 @@ static size_t read_kafkas_log(struct fix *f)
     size_t count = 0;
     while (fgets(line, sizeof line, file) != NULL) {
         if (sscanf(line, "record %127s %1023s", key, value) == 2) {
-            f->written[count++] =
-                (struct fix_record){from_hex(&f->arena, key), from_hex(&f->arena, value), -1};
+            f->written[count++] = (struct fix_record){from_hex(&f->arena, key),
+                                                      from_hex(&f->arena, value), -1, UUID_ZERO};
         }
     }
     fclose(file);
@@ -691,7 +691,7 @@ START_TEST(records_of_other_releases_are_loaded)
         group_records_typed_key(STREAMS_KEY_CURRENT, slice_str("g"), slice_str("a"), &app.f->arena),
         group_records_encode(&wire_msg_streams_group_current_member_assignment_value, 0, &v,
                              &app.f->arena),
-        -1};
+        -1, UUID_ZERO};
     fix_failover(app.f);
     fix_app_resize(&app, 1);
     ck_assert_int_eq(commit(&a, a.epoch - 1, "t", 0), ERR_STALE_MEMBER_EPOCH);
@@ -701,7 +701,7 @@ START_TEST(records_of_other_releases_are_loaded)
     /* Damage that leaves the group without its topology is repaired by the next join. */
     app.f->written[app.f->written_count++] = (struct fix_record){
         group_records_typed_key(STREAMS_KEY_TOPOLOGY, slice_str("g"), SLICE_NULL, &app.f->arena),
-        SLICE_NULL, -1};
+        SLICE_NULL, -1, UUID_ZERO};
     fix_failover(app.f);
     fix_app_resize(&app, 1);
     ck_assert_str_eq(fix_app_state(app.f), "NotReady");

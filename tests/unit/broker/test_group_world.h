@@ -179,8 +179,8 @@ static void take_append(struct world *w, const struct shard_append *from)
     a->count = from->records_count;
     a->records = mem_zalloc(a->count, sizeof *a->records);
     for (size_t i = 0; i < a->count; i++) {
-        a->records[i] =
-            (struct shard_record){own(from->records[i].key), own(from->records[i].value)};
+        a->records[i] = (struct shard_record){.key = own(from->records[i].key),
+                                              .value = own(from->records[i].value)};
     }
     list_add_tail(&w->appends, &a->node);
 }

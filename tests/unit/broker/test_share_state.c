@@ -66,8 +66,8 @@ static void apply(struct share_state_effects *out)
     for (size_t i = 0; out->append != NULL && i < out->append->records_count; i++) {
         const struct shard_record *r = &out->append->records[i];
         ASSERT(f.end + f.in_flight < RECORDS_MAX);
-        f.log[f.end + f.in_flight++] =
-            (struct shard_record){arena_dup(&f.arena, r->key), arena_dup(&f.arena, r->value)};
+        f.log[f.end + f.in_flight++] = (struct shard_record){
+            .key = arena_dup(&f.arena, r->key), .value = arena_dup(&f.arena, r->value)};
         bytes += r->key.len + r->value.len;
     }
     f.batch_bytes_max = bytes > f.batch_bytes_max ? bytes : f.batch_bytes_max;
@@ -334,7 +334,7 @@ START_TEST(records_are_those_of_kafka)
     expect_hex(f.log[2].key, "0000" KEY);
     ck_assert(slice_is_null(f.log[2].value));
 
-    struct shard_record cut = {f.log[0].key, slice_of(f.log[0].value.data, 20)};
+    struct shard_record cut = {.key = f.log[0].key, .value = slice_of(f.log[0].value.data, 20)};
     ck_assert_int_eq(share_state_shard_replay(f.shard, 3, cut), ERR_CORRUPT);
     cut.key = unhex(&f.arena, "0002" KEY);
     ck_assert_int_eq(share_state_shard_replay(f.shard, 3, cut), ERR_NONE); /* of a later release */

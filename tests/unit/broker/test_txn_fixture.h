@@ -76,8 +76,8 @@ static inline void txf_take_append(struct txf *f, const struct shard_append *app
     for (size_t i = 0; i < append->records_count; i++) {
         ck_assert_uint_lt(f->log_count, TXF_MAX);
         f->log[f->log_count++] =
-            (struct shard_record){arena_dup(&f->arena, append->records[i].key),
-                                  arena_dup(&f->arena, append->records[i].value)};
+            (struct shard_record){.key = arena_dup(&f->arena, append->records[i].key),
+                                  .value = arena_dup(&f->arena, append->records[i].value)};
     }
 }
 

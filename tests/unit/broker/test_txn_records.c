@@ -39,8 +39,8 @@ static struct slice from_hex(struct arena *arena, const char *hex)
 START_TEST(reads_what_kafka_wrote)
 {
     struct txf *f = txf_new(2);
-    f->log[0] =
-        (struct shard_record){from_hex(&f->arena, "000000027478"), from_hex(&f->arena, ONGOING)};
+    f->log[0] = (struct shard_record){.key = from_hex(&f->arena, "000000027478"),
+                                      .value = from_hex(&f->arena, ONGOING)};
     f->log_count = 1;
     f->now.wall_ms = INT64_C(0x1a28c101ef7);
     txf_failover(f);

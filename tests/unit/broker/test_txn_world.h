@@ -138,8 +138,8 @@ static void absorb(struct world *w)
         ck_assert_uint_eq(a->records_count, 1);
         open->id = a->id;
         open->due_ms = w->now.mono_ms + (int64_t)prng_below(&w->prng, w->wild ? 400 : 60);
-        open->record = (struct shard_record){arena_dup(&w->arena, a->records[0].key),
-                                             arena_dup(&w->arena, a->records[0].value)};
+        open->record = (struct shard_record){.key = arena_dup(&w->arena, a->records[0].key),
+                                             .value = arena_dup(&w->arena, a->records[0].value)};
         list_add_tail(&w->appends, &open->node);
     }
     for (const struct txn_marker *m = w->out.markers; m != NULL; m = m->next) {
