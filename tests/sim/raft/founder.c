@@ -120,7 +120,6 @@ void sim_founder_phase(struct sim_world *world)
     if (world->stats.founders > 0 &&
         !sim_run_until(world, world->now_us + (int64_t)STOP_MS * SIM_MS, have_founders_stopped)) {
         sim_show_nodes(world);
-        sim_excuse_uncommitted_voter(world);
         sim_fail(world, "FounderStops: it runs, or nobody leads, after %d ms", STOP_MS);
     }
     wipe_foreign(world);

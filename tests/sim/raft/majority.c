@@ -26,10 +26,9 @@ static bool has_no_more(const struct sim_node *node, const struct sim_node *cand
            (ours == theirs && raft_log_end(node->raft) <= raft_log_end(candidate->raft));
 }
 
-/* Can the node be elected by those that are not silent? It goes by the voters of its own log. The
- * nodes in `willing` vote for any log. */
+/* Can the node be elected by those that are not silent? It goes by the voters of its own log. */
 static bool can_win(const struct sim_world *world, const struct sim_node *candidate,
-                    uint32_t silent, uint32_t willing)
+                    uint32_t silent)
 {
     if (candidate->raft == NULL || (silent >> candidate->index & 1) != 0 ||
         !raft_is_voter(candidate->raft)) {
@@ -41,40 +40,19 @@ static bool can_win(const struct sim_world *world, const struct sim_node *candid
         struct raft_key key = set->voters[i];
         const struct sim_node *voter = &world->nodes[key.id];
         votes += (silent >> key.id & 1) == 0 && sim_is_alive(world, key) && voter->raft != NULL &&
-                 ((willing >> key.id & 1) != 0 || has_no_more(voter, candidate));
+                 has_no_more(voter, candidate);
     }
     return votes * 2 > set->count;
 }
 
-static bool can_be_led(const struct sim_world *world, uint32_t silent, uint32_t willing)
+static bool can_be_led(const struct sim_world *world, uint32_t silent)
 {
     for (int i = 0; i < world->count; i++) {
-        if (can_win(world, &world->nodes[i], silent, willing)) {
+        if (can_win(world, &world->nodes[i], silent)) {
             return true;
         }
     }
     return false;
-}
-
-void sim_excuse_uncommitted_voter(struct sim_world *world)
-{
-    const struct sim_voters *newest = sim_log_voters(world, &world->checks->committed);
-    struct raft_voter_set committed = newest == NULL ? sim_first_voters(world, 0) : newest->set;
-    uint32_t foreign = 0;
-    uint32_t outsiders = 0;
-    bool has_lost_voter = false;
-    for (int i = 0; i < world->count; i++) {
-        foreign |= (uint32_t)world->nodes[i].foreign << i;
-        outsiders |= (uint32_t)(raft_voter_set_find(&committed, world->nodes[i].key) < 0) << i;
-    }
-    for (int i = 0; i < committed.count; i++) {
-        has_lost_voter |= !sim_is_alive(world, committed.voters[i]);
-    }
-    if (!world->failed && has_lost_voter && !can_be_led(world, foreign, 0) &&
-        can_be_led(world, foreign, outsiders)) {
-        sim_fail(world, "only the later log of an uncommitted voter prevents an election");
-        world->is_excused = true;
-    }
 }
 
 static bool is_led(struct sim_world *world)
@@ -95,7 +73,7 @@ void sim_lead_without(struct sim_world *world, uint32_t silent)
     world->silent = silent;
     sim_heal(world);
     if (!sim_run_until(world, world->now_us + SETTLE_MS * SIM_MS, is_led) && !world->failed &&
-        can_be_led(world, silent, 0)) {
+        can_be_led(world, silent)) {
         if (!sim_run_until(world, world->now_us + LED_MS * SIM_MS, is_led) && !world->failed) {
             sim_show_nodes(world);
             sim_fail(world, "Majority: those that can talk have no leader within %d ms", LED_MS);
@@ -115,7 +93,7 @@ void sim_silent_phase(struct sim_world *world)
         if (leader != NULL && sim_chance(world, 2, 3)) {
             silent |= 1u << leader->index;
         }
-        if (can_be_led(world, silent, 0)) {
+        if (can_be_led(world, silent)) {
             sim_lead_without(world, silent);
             return;
         }

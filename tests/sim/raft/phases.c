@@ -97,7 +97,6 @@ void sim_converge(struct sim_world *world)
     do {
         if (!sim_run_until(world, until_us, sim_all_follow)) {
             sim_show_nodes(world);
-            sim_excuse_uncommitted_voter(world);
             sim_fail(world, "Liveness: no agreement on a leader within %d ms", CONVERGE_MS);
             return;
         }

@@ -28,10 +28,6 @@ void sim_lead_without(struct sim_world *world, uint32_t silent);
 /* The same with some nodes, while all that can talk run. */
 void sim_silent_phase(struct sim_world *world);
 
-/* For when all is mended and nobody leads. Ends the run as passed if the quorum is lost in the way
- * that "Failover" in limits.md describes. */
-void sim_excuse_uncommitted_voter(struct sim_world *world);
-
 /* Lines of the trace. */
 void sim_show_nodes(struct sim_world *world);
 

@@ -266,7 +266,7 @@ bool sim_run(struct sim_world *world, uint64_t seed, bool verbose)
         init_node(world, i);
     }
     sim_phases(world);
-    return !world->failed || world->is_excused;
+    return !world->failed;
 }
 
 void sim_fini(struct sim_world *world)

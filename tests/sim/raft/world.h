@@ -372,7 +372,6 @@ struct sim_world {
     int64_t line_count;
 
     bool failed;
-    bool is_excused; /* the failure is a documented limit */
     char failure[SIM_LINE_MAX];
 };
 

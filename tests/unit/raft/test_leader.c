@@ -240,6 +240,38 @@ START_TEST(test_observers_get_what_is_committed)
 }
 END_TEST
 
+/* Seed 1020701: with a record of epoch 6, it would refuse its vote to a leader that added it. */
+START_TEST(test_new_leader_gives_observers_only_committed_records)
+{
+    struct core core;
+    core_init(&core, 3);
+    core_log(&core, 2, (struct raft_epoch_start[]){{2, 0}, {4, 6}}, 10);
+    core_boot(&core);
+    core_ask(&core, begin_request(2, 5));
+    core_respond(&core, 2, core_sent(&core, 2, RAFT_RPC_FETCH)->id, fetch_response(2, 5, 8));
+    core_elect(&core);
+    core_flushed(&core);
+    ck_assert_int_eq(core_ask(&core, fetch_request(9, 6, 2, 3))->u.fetch.to, 8);
+    ck_assert_int_eq(core_ask(&core, fetch_request(3, 6, 2, 3))->u.fetch.to, 11);
+
+    ck_assert_ptr_null(core_ask(&core, fetch_request(9, 6, 4, 9)));
+    core.now_ms += RAFT_FETCH_WAIT_MS;
+    core_tick(&core);
+    ck_assert_int_eq(core.update.answer_count, 1);
+    ck_assert_int_eq(core.update.answers[0].response.u.fetch.from, 9);
+    ck_assert_int_eq(core.update.answers[0].response.u.fetch.to, 9);
+
+    ck_assert_ptr_null(core_ask(&core, fetch_request(9, 6, 4, 9)));
+    uint64_t token = core.token;
+    core_ask(&core, fetch_request(3, 6, 6, 11)); /* the commit ends the wait at once */
+    ck_assert_int_eq(core.update.answers[0].token, token);
+    ck_assert_int_eq(core.update.answers[0].response.u.fetch.to, 11);
+    append(&core, 2); /* a controller that joins must reach the log end to count as caught up */
+    ck_assert_int_eq(core_ask(&core, fetch_request(9, 6, 6, 11))->u.fetch.to, 13);
+    core_fini(&core);
+}
+END_TEST
+
 START_TEST(test_parked_fetch_ends)
 {
     struct core core;
@@ -445,7 +477,8 @@ RUN_SUITE("leader", test_appends_of_another_epoch, test_fetches_that_cannot_be, 
           test_only_past_the_own_epoch, test_inherited_high_watermark_is_not_sent,
           test_own_log_counts_when_synced, test_observers_do_not_count, test_replica_may_go_back,
           test_parked_fetch_gets_records, test_parked_fetch_hears_of_commits,
-          test_observers_get_what_is_committed, test_parked_fetch_ends,
+          test_observers_get_what_is_committed,
+          test_new_leader_gives_observers_only_committed_records, test_parked_fetch_ends,
           test_reader_sees_what_is_committed, test_heartbeats, test_check_quorum,
           test_disk_that_stands_still, test_alone_with_a_disk_that_stands_still,
           test_resigns_in_favour_of_the_best, test_resigned_never_leads_its_epoch_again,
