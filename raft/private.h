@@ -130,6 +130,7 @@ struct raft {
     int losses;                /* elections and pre-votes lost in a row */
     int yields;                /* campaigns given up for others, of whom none has led since */
     struct raft_ballot ballot; /* PROSPECTIVE, CANDIDATE */
+    int64_t empty_warning_ms;  /* for log_is_due() */
     struct raft_follow follow;
     struct raft_loading loading;
     struct raft_lead lead;

@@ -2,6 +2,7 @@
 """craft run --peers: a controller on an empty volume. tests/image/chart.py does it with pods."""
 import json
 import os
+import shutil
 import subprocess
 from contextlib import closing
 from http.client import HTTPConnection
@@ -10,6 +11,7 @@ from lib import BIN, DIR, Node, case, free_port_base, main, unique, wait_for
 
 DEADLINE_S = 60
 CONTROLLERS, BROKER = (1, 2, 3), 4
+METADATA = "__cluster_metadata-0"
 
 
 class Peer(Node):
@@ -87,17 +89,22 @@ def a_controller_that_waits_for_a_migration_responds_to_all_probes() -> None:
     node.stop()
 
 
-@case
-def a_static_voter_on_an_empty_volume_waits_for_a_leader() -> None:
+def start_static_voters() -> list[Peer]:
     base = free_port_base(BROKER, BROKER)
-    first, second, third = nodes = [Peer(base, i) for i in CONTROLLERS]
+    nodes = [Peer(base, i) for i in CONTROLLERS]
     for node in nodes:
         node.command = node.command[:2]
-    for started in [first, second], [third]:  # neither waits for a voter that has never run
+    for started in nodes[:2], nodes[2:]:  # neither waits for a voter that has never run
         for node in started:
             node.launch()
         for node in started:
             node.wait_until_ready()
+    return nodes
+
+
+@case
+def a_static_voter_on_an_empty_volume_waits_for_a_leader() -> None:
+    first, second, third = nodes = start_static_voters()
     first.kill()
     third.lose_volume()
     second.kill()
@@ -110,6 +117,45 @@ def a_static_voter_on_an_empty_volume_waits_for_a_leader() -> None:
     third.wait_until_ready()
     for node in nodes:
         node.stop()
+
+
+@case
+def an_empty_static_voter_that_starts_first_elects_no_old_log() -> None:
+    first, second, third = nodes = start_static_voters()
+
+    def start_empty_beside_third() -> None:
+        for node in nodes:
+            node.kill()
+        first.lose_volume()
+        first.launch()
+        wait_for(lambda: os.path.exists(f"{first.path}/{METADATA}"), DEADLINE_S, "it is formatted")
+        third.launch()
+        first.wait_for_line("does not vote with an empty log")
+
+    def setting(*words: str) -> str:
+        return subprocess.run([f"{BIN}/craft", "config", *words, "--bootstrap-controller",
+                               first.endpoint], check=True, stdout=subprocess.PIPE,
+                              text=True).stdout
+
+    third.kill()
+    setting("set", "defaults", "log.retention.ms=123456789")
+    start_empty_beside_third()
+    second.launch()
+    for node in nodes:
+        node.wait_until_ready()
+    assert "123456789" in setting("get", "defaults")
+
+    start_empty_beside_third()  # the second never returns: the steps of runbook-quorum-lost.md
+    first.stop()
+    third.stop()
+    shutil.rmtree(f"{first.path}/{METADATA}")
+    shutil.copytree(f"{third.path}/{METADATA}", f"{first.path}/{METADATA}")
+    first.launch()
+    third.launch()
+    first.wait_until_ready()
+    assert "123456789" in setting("get", "defaults")
+    first.stop()
+    third.stop()
 
 
 @case

@@ -219,14 +219,15 @@ def a_combined_node_without_its_metadata_log_refuses() -> None:
 @case
 def a_combined_node_keeps_its_log_from_a_majority_that_lacks_it() -> None:
     with site("majority") as at:
-        emptied, behind, node = add_nodes(at, "controller", "controller", "broker,controller")
+        restored, behind, node = add_nodes(at, "controller", "controller", "broker,controller")
         behind.kill()
         create_topic(node)
         node.kill()
-        emptied.kill()
-        format_again(emptied)
+        restored.kill()
+        shutil.rmtree(f"{restored.path}/{LOG}")
+        shutil.copytree(f"{behind.path}/{LOG}", f"{restored.path}/{LOG}")
         for _ in range(3):  # until their epoch is surely the newest
-            for voter in emptied, behind:
+            for voter in restored, behind:
                 voter.kill()
                 voter.settings["controller.quorum.election.timeout.ms"] = "200"
                 voter.start()

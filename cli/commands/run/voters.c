@@ -75,7 +75,7 @@ void run_voters_await(struct cli *cli, const struct settings *settings)
                 cli_say(cli,
                         "waiting for a leader: the volume is empty, so a vote of this node could "
                         "lose metadata. Start the other voters. If they have lost their "
-                        "volumes too, craft format accepts that risk");
+                        "volumes too, see runbook-quorum-lost.md");
             }
             client_pause(cli, PAUSE_MS);
             if (run_must_stop()) {
