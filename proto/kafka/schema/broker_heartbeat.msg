@@ -60,6 +60,9 @@ request 0-2 flexible 0+
     # craft's own: which disk hangs; empty: none. With it, WantFence of an unfenced broker binds only
     # controllers before 0.4.0.
     FenceReason string 0+ tag 170 ignorable
+    # craft's own: of its slowest log directory (disk_speed.h), and the last long sync there.
+    DiskSpeed int8 0+ tag 172 ignorable
+    SlowSyncMs int32 0+ tag 173 ignorable
     # craft's own, in the heartbeat after WantedTails: up to where it now copies them.
     Tails []struct 0+ tag 210 ignorable
         TopicId uuid
