@@ -1,10 +1,9 @@
 /* Making a replica's log durable in the background.
  *
- * Data survives by replication; fsync only bounds what a restart must scan, unless the topic asks
- * for more: a rolled segment is flushed soon, flush.ms flushes
- * that long after an append, and with flush.messages an append counts when it is durable.
- * Such topics share syncs through the journal (journal.h), and a leader's followers fetch its
- * records while it syncs them. */
+ * With flush.messages=1, the default, an append counts when it is durable. Such topics share syncs
+ * through the journal (journal.h), and a leader's followers fetch its records while it syncs them.
+ * An unsynced topic survives by replication, and its flushes only bound what a restart must scan:
+ * a rolled segment is flushed soon, and flush.ms flushes that long after an append. */
 #ifndef BROKER_REPLICA_LOG_FLUSH_H
 #define BROKER_REPLICA_LOG_FLUSH_H
 
