@@ -69,7 +69,7 @@ MANY = 10_000
 class Craft(Cluster):
     has_main_loop = True
     controllers = 0  # 0: as many as brokers
-    syncs = False  # False: as in Apache Kafka, only the topics that ask for it are synced
+    syncs = True  # False: as in Apache Kafka, only the topics that ask for it are synced
 
     def __init__(self, bin_dir, name="craft"):
         self.name = name

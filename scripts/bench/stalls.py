@@ -6,8 +6,8 @@ directories, all on one disk, and a preloaded library adds 3 ms to every sync. T
 16 MiB, retention is checked every second, and the periodic scrub is off. All processes are in one
 session, so that priorities count between them.
 
-Two producers each send 200 single records of 1 KiB a second with acks=all: one to 960 partitions,
-the other to 30 with flush.messages=1, whose segments roll every 10 to 200 s. Every write that is
+Two producers each send 200 single records of 1 KiB a second with acks=all: one to 960 unsynced
+partitions, the other to 30 synced ones, whose segments roll every 10 to 200 s. Every write that is
 due during a job counts, from the time when it was due. A job fails unless files or metrics show
 that its work was done. No job has a throttle. Jobs, for --only:
 

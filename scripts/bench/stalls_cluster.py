@@ -98,6 +98,7 @@ class SlowCluster(Craft):
     """
 
     controllers = 1
+    syncs = False  # so that each job is measured beside a synced and an unsynced topic
 
     def __init__(self, programs: str, name: str, size: int = 3) -> None:
         self.size = size
