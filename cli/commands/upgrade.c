@@ -161,7 +161,8 @@ static void plan(struct cli *cli)
     cluster_ask_brokers(cli);
     add_controllers(cli, &quorum);
     add_brokers(cli, &quorum);
-    add_step(cli, "craft feature upgrade --latest", -1, "there is no way back to the old release");
+    add_step(cli, "craft feature upgrade --latest", -1,
+             "a way back then needs `craft feature downgrade`");
     cli_print_rows(cli);
     check_cluster(cli, &quorum);
 }

@@ -124,8 +124,7 @@ static bool check_sizes(const struct balance_survey *s, struct balance_status *s
         const struct balance_broker *broker = &s->brokers[i];
         if (!broker->registration->fenced && broker->report == NULL) {
             return balance_set_status(status, BALANCE_NO_SIZES,
-                                      "broker %" PRId32
-                                      " has not reported its disks; older releases do not",
+                                      "broker %" PRId32 " has not reported its disks",
                                       broker->registration->id);
         }
     }

@@ -174,7 +174,7 @@ static void describe_syncs(const struct health_facts *facts, struct health_repor
         would_stall |= ms >= SLOW_SYNC_MS && logs >= MANY_LOGS;
         health_add(report, HEALTH_DISK, arena_printf(report->arena, "broker %" PRId32, id),
                    "logs: %zu; a sync %s", logs,
-                   ms < 0 ? "was not measured: it runs an older release, or is idle since its start"
+                   ms < 0 ? "was not measured: the broker has been idle since its start"
                           : arena_printf(report->arena, "takes %" PRId64 " ms", ms));
     }
     if (would_stall) {

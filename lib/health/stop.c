@@ -207,8 +207,7 @@ struct health_stop health_may_stop(const struct health_facts *facts, int32_t nod
 static const char *why_unreserved(enum err e)
 {
     if (e == ERR_UNSUPPORTED_VERSION) {
-        return "Apache Kafka and older releases grant no leases, nor does a cluster that is "
-               "migrating from ZooKeeper";
+        return "Apache Kafka grants no leases, nor does a cluster that is migrating from ZooKeeper";
     }
     return e == ERR_CLUSTER_AUTHORIZATION_FAILED ? "a lease needs ALTER on the cluster" : NULL;
 }

@@ -118,8 +118,7 @@ static bool close_broker(struct cli *cli, int32_t id)
 static void undo(struct cli *cli, int32_t id)
 {
     if (drained_ask(cli) == NULL) {
-        cli_fail(cli, "the active controller keeps no list of drained brokers: it is Apache Kafka, "
-                      "or an older release");
+        cli_fail(cli, "the active controller keeps no list of drained brokers: it is Apache Kafka");
     }
     ask_need(cli, "craft.drained.brokers", drained_set(cli, id, false));
     printf("broker %" PRId32 " gets new partitions again\n", id);
