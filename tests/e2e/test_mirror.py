@@ -4,8 +4,9 @@ from pathlib import Path
 
 from confluent_kafka import Consumer
 
-from lib import Error, case, free_port, main, unique, wait_for
+from lib import IS_FULL, Error, case, free_port, main, unique, wait_for
 from mirrors import DEADLINE_S, EARLIEST, LATEST, MARGIN, Mirror, Site, columns
+from probes import errors
 from queues import Queue
 from released.builds import bin_of
 from released.cases import case_with_last_release
@@ -416,6 +417,29 @@ def a_promotion_freezes_the_source_until_it_is_thawed() -> None:
         mirror.run("delete")
         OLD.craft("mirror", "thaw", topic)
         assert NEW.append(topic) == OLD.append(topic) == 12
+
+
+@case
+def a_year_of_abandoned_groups_does_not_block_a_promotion() -> None:
+    count, width = 50_000 if IS_FULL else 500, 12
+    old, new = Site("aged"), Site("heir")
+    with old, new, Mirror(old, new) as mirror:
+        topic = mirror.topic()
+        assert old.grow(topic, width) == Error.NONE
+        old.commit("group-0", topic, 0)
+        offsets = [{"Name": topic, "Partitions": [{"PartitionIndex": index, "CommittedOffset": 0}
+                                                  for index in range(width)]}]
+        with old.connect() as broker:
+            for first in range(0, count, 500):
+                for number in broker.send_together("OffsetCommit", 8, [
+                        {"GroupId": f"group-{n}", "Topics": offsets}
+                        for n in range(first, first + 500)]):
+                    assert not errors(broker.answer("OffsetCommit", 8, number))
+        mirror.start()
+        old.commit("group-0", topic, 7)
+        mirror.run("promote")
+        assert new.committed("group-0")[0] == 7
+        assert new.committed(f"group-{count - 1}") == dict.fromkeys(range(width), 0)
 
 
 @case

@@ -41,13 +41,15 @@ def restart_from(cluster: Cluster, node: str, directory: str) -> None:
 
 
 @case_with_last_release
-def a_secured_cluster_upgrades_under_load(commit: str) -> None:
+def a_secured_cluster_upgrades_under_load_and_goes_back_to(commit: str) -> None:
     cluster = Cluster("secured", secure=True, overrides=["offsets.topic.num.partitions=4"])
     cluster.options[cluster.options.index("--bin") + 1] = bin_of(commit)
     cluster.start()
     with Load(cluster) as load:
         for node in cluster.nodes:
             load.fault(f"{node} is upgraded", partial(restart_from, cluster, node, BIN))
+        for node in cluster.nodes[::-1]:
+            load.fault(f"{node} goes back", partial(restart_from, cluster, node, bin_of(commit)))
 
 
 @case_with_last_release
