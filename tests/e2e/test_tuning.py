@@ -3,7 +3,7 @@
 import subprocess
 
 from cli_lib import at, json_at
-from lib import BIN, Cluster, case, main
+from lib import BIN, Cluster, case, main, require_free_space
 
 
 def findings(cluster: Cluster) -> str:
@@ -44,5 +44,6 @@ def doctor_names_a_small_socket_buffer(cluster: Cluster) -> None:
     assert "socket.receive.buffer.bytes" not in found, found
 
 
+require_free_space()
 main(needs_nodes=True, controllers=1, brokers=2,
      overrides=["socket.send.buffer.bytes=102400", "offsets.topic.num.partitions=1"])
