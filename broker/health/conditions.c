@@ -110,6 +110,10 @@ static void add_sync_times(struct conditions *c)
         if (sync_ms >= 0) {
             add(c, WIRE_CONDITION_SYNC_TIME, sync_ms, slice_str(dir->path));
         }
+        struct disk_status disk;
+        if (disk_watchdog_status(c->broker, i, &disk) && disk_is_slow(&disk)) {
+            add(c, WIRE_CONDITION_SLOW_DISK, disk.long_sync_ms, slice_str(dir->path));
+        }
     }
 }
 

@@ -34,6 +34,8 @@ static void observe_replicas(struct broker_health *health, struct health_own_bro
             is_in_sync = is_in_sync && !is_catching_up(health->broker, r);
         }
     }
+    struct disk_status disk = disk_watchdog_slowest(health->broker);
+    is_in_sync |= disk_is_slow(&disk); /* the ISRs do not take it */
     /* Once is enough: a follower that falls behind later must not take the others' leader away. */
     health->was_in_sync |= is_in_sync && own->knows_leaders && !own->is_opening_logs;
     own->was_in_sync = health->was_in_sync;

@@ -186,6 +186,44 @@ static bool judge_disk(const struct decide_input *in, const struct failover_view
     return true;
 }
 
+static size_t quick_in_sync(const struct failover_team *team, const struct metadata_partition *p)
+{
+    struct metadata_ids isr = metadata_isr(p);
+    size_t count = 0;
+    for (size_t i = 0; i < isr.count; i++) {
+        count += failover_team_has(team, isr.items[i]) &&
+                 decide_links_speed(team->in, isr.items[i]) == WIRE_DISK_QUICK;
+    }
+    return count;
+}
+
+/* Writes still succeed, so the broker leaves only where they go on at once, and become quick. */
+static bool judge_slow_disk(const struct decide_input *in, const struct failover_view *view,
+                            struct failover_plan *plan)
+{
+    int32_t id = view->sender;
+    if (decide_links_speed(in, id) != WIRE_DISK_SLOW) {
+        return false;
+    }
+    struct failover_team team = failover_team_of(in, view, FAILOVER_NEVER);
+    struct failover_plan gains = failover_leave_isrs(id, WIRE_FAILOVER_SLOW_DISK);
+    struct metadata_partition_iter it = metadata_partition_set(in->image, METADATA_SET_BROKER(id));
+    for (const struct metadata_partition *p; (p = metadata_partition_set_next(&it)) != NULL;) {
+        size_t quick = metadata_ids_contain(metadata_isr(p), id) ? quick_in_sync(&team, p) : 0;
+        if (quick >= FAILOVER_SLOW_ISR_MIN && quick >= failover_needed(&team, it.topic, p) &&
+            can_take_over(&team, it.topic, p)) {
+            failover_add_partition(in, &it, &gains);
+        }
+    }
+    if (gains.partition_count == 0) {
+        return false;
+    }
+    *plan = gains;
+    plan->reason = decide_text(in->arena, "its disk is slow: a sync takes %" PRId32 " ms",
+                               decide_links_slow_sync_ms(in, id));
+    return true;
+}
+
 /* ---- the decision ---- */
 
 /* While ZooKeeper has the truth, or is about to, this controller changes no partition. */
@@ -201,7 +239,8 @@ struct failover_plan decide_failover(const struct decide_input *in,
     struct failover_plan plan = judge_sessions(in, view);
     bool would_fence = plan.action != FAILOVER_NONE;
     bool uses_reports = may_change_partitions(in->image) && decide_links_are_settled(in->links);
-    if (!would_fence && uses_reports && !judge_disk(in, view, &plan)) {
+    if (!would_fence && uses_reports && !judge_disk(in, view, &plan) &&
+        !judge_slow_disk(in, view, &plan)) {
         decide_lost_leaders(in, view, &plan);
     }
     /* Rule 1 overrides the others. A sender that changes nothing is no reason to try it again. */

@@ -10,7 +10,8 @@
  *    with the first broker that returns.
  * 3. Fence a broker whose connection has closed and that has shown no sign of life for the grace.
  * 4. A broker whose disk hangs leaves each ISR that can do without it, and does not rejoin these
- *    (isr.c). If that is all of them, it is fenced.
+ *    (isr.c). If that is all of them, it is fenced. One whose disk is slow does the same where
+ *    enough replicas with quick disks remain, but is not fenced.
  * 5. Replace a leader that a replica has lost, if too few replicas reach it, or if two brokers
  *    cannot reach it and the successor has a better rank (links.h).
  * 6. Otherwise that replica leaves the ISR, at a moment when the leader shows that it works.

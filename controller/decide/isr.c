@@ -95,7 +95,9 @@ static bool only_adds_hung(const struct decide_input *in, const struct metadata_
 {
     struct metadata_ids added = decide_ids_without(in->arena, isr, metadata_isr(p));
     for (size_t i = 0; i < added.count; i++) {
-        if (decide_links_hang(in, added.items[i]) == NULL) {
+        int32_t id = added.items[i];
+        if (p->isr_count < FAILOVER_SLOW_ISR_MIN ? decide_links_hang(in, id) == NULL
+                                                 : !decide_links_has_bad_disk(in, id)) {
             return false;
         }
     }

@@ -10,6 +10,7 @@
 #include "base/map.h"
 #include "controller/decide/decision.h"
 #include "controller/decide/holds.h"
+#include "proto/kafka/disk_speed.h"
 #include "proto/kafka/link_state.h"
 #include "proto/kafka/messages.h"
 
@@ -45,16 +46,23 @@ bool decide_links_is_healthy(const struct decide_input *in, int32_t broker_id);
 /* Has an active broker fallen silent, or reported a stalled disk? It may be about to be fenced. */
 bool decide_links_is_doubtful(const struct decide_input *in, int32_t broker_id);
 
-/* Does the disk of an active broker other than this one stall? */
+/* Does the disk of an active broker other than this one stall, or have long syncs? */
 bool decide_links_has_other_stall(const struct decide_input *in, int32_t broker_id);
 
 /* The broker's words for a disk that hangs, until its next report; NULL: none does. */
 const char *decide_links_hang(const struct decide_input *in, int32_t broker_id);
 
+/* Without a report that counts, they are quick and 0. */
+enum wire_disk_speed decide_links_speed(const struct decide_input *in, int32_t broker_id);
+int32_t decide_links_slow_sync_ms(const struct decide_input *in, int32_t broker_id);
+
+/* Does a disk of the broker hang, or is one slow or recovering from that? */
+bool decide_links_has_bad_disk(const struct decide_input *in, int32_t broker_id);
+
 /* The brokers that another one has lost, each once. In the arena. */
 struct metadata_ids decide_links_lost(const struct decide_input *in);
 
-/* The brokers that leaders should keep out of ISRs: those whose disk hangs, and those of holds.h
+/* The brokers that leaders should keep out of ISRs: those with a bad disk, and those of holds.h
  * unless another active broker is in trouble, since partitions may then need them. In the arena. */
 struct metadata_ids decide_links_held(const struct decide_input *in);
 

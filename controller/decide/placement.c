@@ -37,7 +37,7 @@ static size_t rack_of(struct decide_placer *placer, struct slice name)
 static bool takes_writes(const struct decide_input *in, const struct metadata_broker *broker)
 {
     return !decide_is_full(in, broker->id, METADATA_DIR_UNASSIGNED) &&
-           decide_links_hang(in, broker->id) == NULL;
+           !decide_links_has_bad_disk(in, broker->id);
 }
 
 static bool any_takes_writes(const struct decide_input *in, struct metadata_ids drained)

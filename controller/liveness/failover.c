@@ -74,10 +74,10 @@ static void record(struct failover *f, const struct failover_plan *plan, int32_t
     const struct metadata_broker *broker =
         metadata_broker(controller_latest(f->controller), plan->node_id);
     log_info(log, "controller",
-             plan->action == FAILOVER_FENCE       ? "broker fenced"
-             : plan->kind == WIRE_FAILOVER_LEADER ? "leader replaced"
-             : plan->kind == WIRE_FAILOVER_DISK   ? "broker removed from ISRs"
-                                                  : "follower removed from ISRs",
+             plan->action == FAILOVER_FENCE         ? "broker fenced"
+             : plan->kind == WIRE_FAILOVER_LEADER   ? "leader replaced"
+             : plan->kind == WIRE_FAILOVER_FOLLOWER ? "follower removed from ISRs"
+                                                    : "broker removed from ISRs",
              "broker=%d partitions=%d reason=\"%.*s\"", plan->node_id, partitions,
              SLICE_ARG(plan->reason));
     controller_failovers_add(f->recent, &(struct failover_event){.at_ms = now_ms(f),
@@ -195,7 +195,8 @@ void controller_failover_on_heartbeat(struct failover *f,
     if (decide_links_note(f->links, request)) {
         controller_failover_wake(f, false);
     }
-    if (!request->want_shut_down && (request->fence_reason.len > 0 || f->links->failing > 0)) {
+    bool has_bad_disk = request->fence_reason.len > 0 || request->disk_speed == WIRE_DISK_SLOW;
+    if (!request->want_shut_down && (has_bad_disk || f->links->failing > 0)) {
         run(f, request->broker_id, true);
     }
 }

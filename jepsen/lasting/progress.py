@@ -25,10 +25,12 @@ class Layout:
         return int(self.settings.get("min.insync.replicas", min(2, len(self.replicas[0]))))
 
     def deadline_s(self, fault: Fault, others: int = 0) -> float:
-        """From its beginning. What no single node explains counts as several faults."""
+        """From its beginning. What no single node explains counts as several faults, and so do
+        slow syncs."""
         single_ms = int(self.settings.get("broker.session.timeout.ms", 9000)) + \
             3 * int(self.settings.get("broker.heartbeat.interval.ms", 2000))
         count = len(fault.value.get("nodes", [])) + len(smallest_covers(cut_links(fault))[0])
+        count += fault.kind == "slow-syncs"
         return single_ms / 1000 * min(count + others, 2)
 
 
@@ -39,9 +41,10 @@ def is_promised(fault: Fault, layout: Layout, partition: int) -> bool:
     if not wanted or not wanted.progress or any(layout.client in link for link in cuts):
         return False
     faulty = set() if fault.family == "clock" else set(fault.value.get("nodes", []))
+    least = max(layout.min_isr, 2 if fault.kind == "slow-syncs" else 1)
     groups = ({*voters, *replicas}
               for voters in combinations(layout.voters, len(layout.voters) // 2 + 1)
-              for replicas in combinations(layout.replicas[partition], layout.min_isr))
+              for replicas in combinations(layout.replicas[partition], least))
     return any(not group & faulty and not any(link <= group for link in cuts) for group in groups)
 
 

@@ -11,6 +11,7 @@ from network import both_ways
 
 ADVERTISED = "advertised.listeners"
 WRONG_PORT = 9900  # and the following; nothing on the node's machine listens there
+SLOW_SYNC_MS = 3000
 Aim = Callable[[Node, Node, list[Node]], Value]  # a leader, the active controller, other brokers
 
 AIMS: dict[str, Aim] = {
@@ -22,6 +23,8 @@ AIMS: dict[str, Aim] = {
         {"nodes": [leader.name], "what": "wrong-address"},
     "hung-syncs": lambda leader, active, others:
         {"nodes": [leader.name], "what": "hung-syncs"},
+    "slow-syncs": lambda leader, active, others:
+        {"nodes": [leader.name], "what": "slow-syncs"},
     "controller-from-brokers": lambda leader, active, others:
         cut(both_ways([active.name], names([leader, *others]))),
     "one-link": lambda leader, active, others:
@@ -58,6 +61,8 @@ def switch(scene: Scene, value: Value, is_on: bool) -> None:
     node, = scene.nodes(value)
     if value["what"] == "wrong-address":
         advertise(scene, node, is_on)
+    elif value["what"] == "slow-syncs":
+        preload.tell(node, sync_delay_ms=SLOW_SYNC_MS if is_on else 0)
     else:
         preload.tell(node, syncs_hang=is_on)
 

@@ -292,6 +292,9 @@ static bool blame_slow_brokers(struct health_blame *blame, const struct health_f
         if (appends != NULL) {
             judge_syncs(facts, node, appends->value);
         }
+        if (node->slow_syncs == NULL) { /* once it is replaced, no write waits for it */
+            node->slow_syncs = health_find_condition(own, WIRE_CONDITION_SLOW_DISK, NULL);
+        }
         if (node->fault == FAULT_NONE &&
             (appends != NULL || node->slow_syncs != NULL ||
              health_find_condition(own, WIRE_CONDITION_SLOW_LOOP, NULL) != NULL)) {

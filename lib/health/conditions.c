@@ -220,11 +220,15 @@ static void check_condition(const struct evaluation *e, int32_t id, const struct
 /* Slow syncs make its own writes slow too, and are the better explanation. */
 static void check_disk_speed(const struct evaluation *e, const struct health_node *node)
 {
-    static const char advice[] =
-        "acknowledgements wait for it: check that disk's load and the kernel's log";
     const char *name = health_node_name(e, node->id);
     const struct wire_condition *syncs = node->slow_syncs;
     struct health_conditions own = health_conditions_of(e->facts, node->id);
+    const char *advice =
+        health_find_condition(own, WIRE_CONDITION_SLOW_DISK, NULL) != NULL
+            ? "check that disk's load and the kernel's log; until it is quick again, the broker "
+              "stays out of the ISRs that can do without it"
+            : "acknowledgements wait for it, even as a follower: check that disk's load and the "
+              "kernel's log; if no other disk is slow, stop the broker until it is repaired";
     if (syncs != NULL) {
         const char *target = arena_printf(e->arena, "%s, %.*s", name, SLICE_ARG(syncs->detail));
         health_warn(health_add(e->report, HEALTH_DISK, target,
@@ -299,6 +303,7 @@ static const char *what_happened(const struct wire_failover *failover)
     case WIRE_FAILOVER_FOLLOWER:
         return "it was removed from ISRs";
     case WIRE_FAILOVER_DISK:
+    case WIRE_FAILOVER_SLOW_DISK:
         return "it was replaced for its disk";
     default:
         return "it had a failover";
@@ -323,7 +328,8 @@ void health_check_failovers(const struct evaluation *e)
             failover->reason.len > 0 ? ": " : "", SLICE_ARG(failover->reason));
         if (failover->kind != WIRE_FAILOVER_SESSION && failover->age_ms < FAILOVER_WARNS_MS) {
             health_warn(f, "failover", HEALTH_NOBODY,
-                        failover->kind == WIRE_FAILOVER_DISK
+                        failover->kind == WIRE_FAILOVER_DISK ||
+                                failover->kind == WIRE_FAILOVER_SLOW_DISK
                             ? "check that disk and the kernel's log"
                             : "if no other finding explains it, the fault has ended, or hits only "
                               "large packets: check the MTU between the brokers");

@@ -370,7 +370,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.target }}: writes wait for its syncs{{ if $labels.directory }}, which take {{ $value | humanizeDuration }}{{ end }}"
+          summary: "{{ $labels.target }}: slow syncs{{ if $labels.directory }}, which take {{ $value | humanizeDuration }}{{ end }}"
           action: "check that disk's load and the kernel's log; if it cannot be repaired soon, stop the broker: craft may-stop says whether that is safe"
       - alert: CraftDiskHangs
         expr: max by (cluster, target) (craft_health_finding{problem="disk_hangs"}) > 0

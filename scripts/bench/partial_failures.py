@@ -175,7 +175,7 @@ class Measurement:
         """The cells of its row."""
         shared = SHARED_FAULTS.get(self.kind)
         leaders = self.driver.brokers if shared else [self.leader]
-        topics = {self.kind: self.kind == "hung-syncs"}  # is it synced?
+        topics = {self.kind: self.kind in ("hung-syncs", "slow-syncs")}  # is it synced?
         if self.kind == "all-syncs":  # only the other topic is measured
             topics["synced"] = True
         for topic, syncs in topics.items():

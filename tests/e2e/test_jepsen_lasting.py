@@ -71,6 +71,13 @@ def a_late_harness_has_the_deadline_of_one_more_fault() -> None:
 
 
 @case
+def slow_syncs_have_the_deadline_of_several_faults() -> None:
+    fault = hit("b1", "partial", "slow-syncs")
+    assert stalled(fault, WRITE, FROM_S, FROM_S + 34).status == VALID
+    assert stalled(fault, WRITE, FROM_S, FROM_S + 36).status == INVALID
+
+
+@case
 def a_stall_that_never_ends_is_invalid_and_on_the_page() -> None:
     found = stalled(cut("b1", "b2 b3"), WRITE, FROM_S, 1000)
     assert found.status == INVALID

@@ -13,6 +13,7 @@ enum { FOUNDER_EVERY = 20, FOUNDER_FIRST = 6 };
 enum { THROTTLED_EVERY = 9, THROTTLED_FIRST = 1, LATE_JOBS_EVERY = 11, LATE_JOBS_FIRST = 5 };
 enum { ERASURE_EVERY = 3, SECOND_CRASH_EVERY = 4, SECOND_CRASH_FIRST = 2001 };
 /* The injected bugs rely on the first 2,000 seeds as they are. */
+enum { SLOW_SYNCS_EVERY = 19, SLOW_SYNCS_FIRST = 2014 };
 enum { EXCHANGE_EVERY = 13, EXCHANGE_FIRST = 2002, MOSTLY_SYNCED_FIRST = 2001 };
 /* Clusters that have been upgraded, but lack the feature level of the defaults. */
 enum { OLD_DEFAULTS_EVERY = 17 };
@@ -161,6 +162,14 @@ static void draw_exchange(struct draw *d)
     AT(d, some(d, 500, 5000), "exchange %s end", list);
 }
 
+/* From the start of the faults, as the waits must add up. */
+static void draw_slow_syncs(struct draw *d)
+{
+    d->now_ms = WARM_UP_MS;
+    AT(d, 0, "disk broker-%" PRId64 " syncs %" PRId64 "ms", between(d, 1, d->s->brokers),
+       between(d, 500, 3000));
+}
+
 /* All brokers lose their power, and again while they start or wait for their elections. */
 static void draw_second_crash(struct draw *d)
 {
@@ -185,6 +194,9 @@ static void draw_late_additions(struct draw *d, uint64_t seed)
     }
     if (seed >= SECOND_CRASH_FIRST && seed % SECOND_CRASH_EVERY == 1 && d->flushed) {
         draw_second_crash(d);
+    }
+    if (seed >= SLOW_SYNCS_FIRST && seed % SLOW_SYNCS_EVERY == 0 && d->flushed) {
+        draw_slow_syncs(d);
     }
 }
 

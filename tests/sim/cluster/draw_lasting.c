@@ -49,6 +49,13 @@ static const struct kind {
      {"hold standby:1", "crash standby:1 kill", "hold active", "crash active kill"}},
 };
 
+/* Only as the single fault, and with the deadline of several. */
+static const struct kind slow_kinds[] = {
+    {BROKER, SYNCED, {"disk A syncs 1s"}},
+    {BROKER, SYNCED, {"disk A syncs 3s"}},
+    {BROKER, SYNCED, {"disk A syncs 5s"}},
+};
+
 /* Nodes are numbered from 0: the active controller, the standbys, the remaining brokers. */
 struct fault {
     const struct kind *kind;
@@ -168,7 +175,19 @@ uint64_t sim_single_fault_count(void)
 {
     struct faults all = {0};
     list_single_faults(&all);
-    return all.count;
+    return all.count + 2 * ARRAY_LEN(slow_kinds);
+}
+
+static void draw_slow_disk(struct draw *d, size_t number, bool is_first_round)
+{
+    d->s->combined = number >= ARRAY_LEN(slow_kinds);
+    d->s->voters = chance(d, 50) ? d->s->controllers : 0;
+    begin(d, SEVERAL_MS);
+    add_traffic(d);
+    d->now_ms = FAULT_AT_MS + between(d, 0, PHASE_MS);
+    int node = first_broker(d->s) + (int)between(d, 0, d->s->brokers - 1);
+    inject(d, (struct fault){&slow_kinds[number % ARRAY_LEN(slow_kinds)], node, node});
+    end(d, SEVERAL_MS, is_first_round ? BRIEFLY_MS : WATCHED_MS);
 }
 
 void sim_draw_single_fault(struct sim_scenario *s, uint64_t seed)
@@ -176,9 +195,13 @@ void sim_draw_single_fault(struct sim_scenario *s, uint64_t seed)
     struct draw d = {.s = s};
     struct faults all = {0};
     size_t separate = list_single_faults(&all);
-    size_t number = (seed - 1) % all.count;
+    size_t number = (seed - 1) % sim_single_fault_count();
     sim_scenario_init(s, seed);
     prng_init(&d.p, seed);
+    if (number >= all.count) {
+        draw_slow_disk(&d, number - all.count, seed == number + 1);
+        return;
+    }
     s->combined = number >= separate;
     s->voters = chance(&d, 50) ? s->controllers : 0;
     begin(&d, SINGLE_MS);

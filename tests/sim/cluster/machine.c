@@ -416,6 +416,7 @@ static void after_crash(struct sim_machine *m, enum sim_crash how)
     m->doomed = false;
     m->paused = false;
     m->syncs_hang = false;
+    m->syncs_are_slow = false;
     m->restart_us = INT64_MAX;
 }
 

@@ -349,6 +349,7 @@ void sim_heal(struct sim_world *world)
         struct sim_machine *m = &world->machines[i];
         m->is_full = false;
         m->syncs_hang = false;
+        m->syncs_are_slow = false;
         sim_disk_heal(m->disk);
         *sim_bucket_faults(m) =
             (struct sim_store_faults){.page_keys = sim_bucket_faults(m)->page_keys};

@@ -28,6 +28,7 @@
  *                                       busy (no descriptor is left)
  *     disk M rate BYTES                                     a second, of each write; 0: any
  *     disk M full BYTES · disk M slow TIMES · disk M heal · disk M writeback
+ *     disk M syncs TIME                 what each sync takes; 0s ends that
  *     disk M hang [TIME]                no sync ends before all faults do, or for TIME; then
  *                                       `disk M heal` must follow
  *     disk M writeback fail [TEXT]      of files whose path holds TEXT; another process collects

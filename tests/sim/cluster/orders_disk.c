@@ -249,6 +249,9 @@ void sim_order_disk(struct sim_world *world, const struct sim_order *order)
         m->syncs_hang = true;
         m->hang_end_us = sim_parse_time(value, &low) && low > 0 ? sim_now_us(world) + low : 0;
         sim_disk_set_sync_time(m->disk, world->heal_us);
+    } else if (strcmp(what, "syncs") == 0 && sim_parse_time(value, &low)) {
+        m->syncs_are_slow = low > 0;
+        sim_disk_set_sync_time(m->disk, low);
     } else if (strcmp(what, "rate") == 0) {
         sim_disk_set_write_rate(m->disk, strtoll(value, NULL, 10));
     } else if (is_damage(what)) {
@@ -261,6 +264,7 @@ void sim_order_disk(struct sim_world *world, const struct sim_order *order)
     } else if (strcmp(what, "heal") == 0) {
         m->is_full = false;
         m->syncs_hang = false;
+        m->syncs_are_slow = false;
         m->hang_end_us = 0;
         sim_disk_heal(m->disk);
     } else if (strcmp(what, "swap") == 0) {

@@ -242,6 +242,27 @@ START_TEST(slow_calls_are_no_hang_for_their_job_or_those_behind_it)
 }
 END_TEST
 
+static bool is_saturated_by(size_t mb_per_s)
+{
+    for (int tick = 0; tick < 60; tick++) {
+        disk_watchdog_note_append(f.r->dir, mb_per_s * 1000 * 1000 / 2);
+        disk_watchdog_tick(&f.broker);
+    }
+    return after_s(0).is_saturated;
+}
+
+START_TEST(a_disk_is_saturated_by_its_appends_or_for_the_time_of_a_large_flush)
+{
+    start(FIXTURE_ME, SYNCED, false);
+    ck_assert(is_saturated_by(21));
+    ck_assert(!is_saturated_by(19));
+    hold_task("other-0", UINT64_C(100) * 1000 * 1000);
+    ck_assert(after_s(4).is_saturated);
+    ck_assert(!after_s(2).is_saturated);
+    release_and_stop();
+}
+END_TEST
+
 START_TEST(a_large_sync_gets_time_for_its_bytes)
 {
     start(FIXTURE_ME, SYNCED, false);
@@ -525,6 +546,7 @@ int main(void)
     tcase_add_loop_test(tc, opening_hangs_only_if_others_could_serve, 1, 3);
     tcase_add_test(tc, background_work_counts_from_when_a_sync_waits_behind_it);
     tcase_add_test(tc, one_call_hangs_while_others_of_its_queue_end);
+    tcase_add_test(tc, a_disk_is_saturated_by_its_appends_or_for_the_time_of_a_large_flush);
     tcase_add_test(tc, a_disk_stays_hung_when_nobody_waits_any_more);
     tcase_add_test(tc, a_disk_stays_hung_until_a_call_returns_in_time);
     tcase_add_loop_test(tc, only_background_tasks_pause_and_only_beside_writes, 0, 2);

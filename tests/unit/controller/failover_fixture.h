@@ -19,12 +19,14 @@ static struct uuid topic;
 static struct failover_session sessions[BROKERS_MAX]; /* of the brokers 1, 2, … */
 static struct failover_view view;
 static enum disk disks[BROKERS_MAX + 1]; /* by id */
+static enum wire_disk_speed speeds[BROKERS_MAX + 1];
 
 /* All brokers are connected. Without `links.holds.session_ms` reports neither age nor settle. */
 static inline void forget_reports(void)
 {
     decide_links_clear(&links);
     memset(disks, 0, sizeof disks);
+    memset(speeds, 0, sizeof speeds);
     view.now_ms = START_MS;
     view.resumed_ms = FAILOVER_NEVER;
     view.standby_count = 0;
@@ -79,6 +81,8 @@ static inline void note(int32_t from, const char *states)
         .broker_id = from,
         .broker_epoch = metadata_broker(world.image, from)->epoch,
         .links = rows,
+        .disk_speed = (int8_t)speeds[from],
+        .slow_sync_ms = 3000,
         .disk_stalls = disks[from] != DISK_WORKS,
         .fence_reason = slice_str(disks[from] == DISK_HANGS ? "its disk hangs" : "")};
     request.links_count = states == NULL ? -1 : (int32_t)strlen(states);

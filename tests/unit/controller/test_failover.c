@@ -165,6 +165,46 @@ START_TEST(a_broker_with_a_hung_disk_keeps_what_nobody_can_take_over)
 }
 END_TEST
 
+START_TEST(a_slow_disk_leaves_only_isrs_with_enough_quick_members)
+{
+    set_up_timed("1,2,3", "1");
+    struct uuid pair = world_topic(&world, "pair", "1,2");
+    world_topic(&world, "all", "1,2,3");
+    world_config(&world, "all", "min.insync.replicas", "3");
+    speeds[1] = WIRE_DISK_SLOW;
+    speeds[3] = WIRE_DISK_DOUBTFUL;
+    pass(1000, "1,2,3");
+    ck_assert_int_eq(plan_for(1).action, FAILOVER_NONE);
+    speeds[1] = WIRE_DISK_RECOVERING;
+    speeds[3] = WIRE_DISK_QUICK;
+    pass(1000, "1,2,3");
+    ck_assert_int_eq(plan_for(1).action, FAILOVER_NONE);
+    speeds[1] = WIRE_DISK_SLOW;
+    pass(1000, "1,2,3");
+    struct failover_plan plan = plan_for(1);
+    ck_assert_uint_eq(carry_out(&plan), 1);
+    ck_assert(slice_eq_str(world.decision.reason, "its disk is slow: a sync takes 3000 ms"));
+    ck_assert_str_eq(state(), "2/1/1 isr=2,3");
+    ck_assert_int_eq(partition_of(world.image, pair, 0)->isr_count, 2);
+    ck_assert_int_eq(world_alter_isr(&world, topic, 0, "2,3,1"), ERR_INELIGIBLE_REPLICA);
+    ck_assert_int_eq(world_alter_isr(&world, topic, 0, "2"), 0);
+    ck_assert_int_eq(world_alter_isr(&world, topic, 0, "2,1"), 0);
+    ck_assert_int_eq(plan_for(1).action, FAILOVER_NONE);
+    tear_down();
+}
+END_TEST
+
+START_TEST(a_slow_disk_still_replaces_a_hung_one)
+{
+    set_up_timed("1,2,3", "2");
+    disks[1] = DISK_HANGS;
+    speeds[2] = WIRE_DISK_SLOW;
+    pass(1000, "1,2,3");
+    ck_assert_int_eq(fenced_by(1), 1);
+    tear_down();
+}
+END_TEST
+
 /* The first reports that a new controller gets begin a wait too. */
 START_TEST(a_recovery_gets_its_whole_wait_after_an_earlier_one)
 {
@@ -484,6 +524,8 @@ UNIT_MAIN("failover", a_silent_broker_has_its_session,
           a_closed_connection_ends_the_session_only_without_a_sign_of_life,
           a_hung_disk_is_fenced_only_where_healthy_replicas_take_over,
           a_broker_with_a_hung_disk_keeps_what_nobody_can_take_over,
+          a_slow_disk_leaves_only_isrs_with_enough_quick_members,
+          a_slow_disk_still_replaces_a_hung_one,
           a_recovery_gets_its_whole_wait_after_an_earlier_one,
           a_disk_that_flaps_puts_off_a_failover_by_two_sessions_at_most,
           the_last_follower_leaves_only_with_a_heartbeat_of_its_leader,

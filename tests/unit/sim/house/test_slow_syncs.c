@@ -1,0 +1,144 @@
+/* A broker whose syncs stay slow is replaced, but only where that helps, and returns. */
+#include "tests/unit/sim/house/links_fixture.h"
+
+enum { WRITE_EVERY_MS = 250 };
+
+static void use_default_lag(void)
+{
+    for (int32_t id = 1; id <= BROKERS; id++) {
+        restart(broker(id), "replica.lag.time.max.ms=30000\n");
+    }
+}
+
+/* `brokers` has a digit for each. */
+static void set_syncs(const char *brokers, int64_t ms)
+{
+    for (const char *at = brokers; *at != '\0'; at++) {
+        sim_disk_set_sync_time(broker(*at - '0')->disk, ms * 1000);
+    }
+}
+
+static void write_for(int64_t seconds)
+{
+    for (int64_t ms = 0; ms < seconds * 1000; ms += WRITE_EVERY_MS) {
+        start_writing(false);
+        house_run_for(&w, WRITE_EVERY_MS * 1000L);
+    }
+}
+
+static void start(void)
+{
+    begin(use_default_lag);
+    set_config(METADATA_CONFIG_TOPIC, "t", "flush.messages", "1");
+    record_bytes = 100;
+    write_for(2); /* the journals get their files */
+}
+
+static int32_t epoch(void)
+{
+    return partition_at(2)->state.partition_epoch;
+}
+
+static bool is_in_sync(int32_t id)
+{
+    return partition_in_isr(partition_at(2), id);
+}
+
+START_TEST(a_slow_leader_or_follower_is_replaced_named_and_returns)
+{
+    static const int64_t syncs_ms[] = {1000, 3000, 5000};
+    const char *slow = _i % 2 == 0 ? "1" : "3";
+    int32_t id = *slow - '0';
+    start();
+    set_syncs(slow, syncs_ms[_i / 2]);
+    write_for(25);
+    ck_assert(!is_in_sync(id) && partition_at(2)->state.leader != id);
+    int32_t replaced_in = epoch();
+    write_for(60);
+    ck_assert_int_eq(epoch(), replaced_in);
+    ck_assert(house_all_unfenced(&w));
+    ck_assert(has_words(&warnings[id], "disk is slow dir=/data sync_ms="));
+    expect(slow, "/data: a slow disk: a sync takes");
+    set_syncs(slow, 0);
+    HOUSE_UNTIL(&w, 30, is_whole());
+    end();
+}
+END_TEST
+
+START_TEST(it_returns_when_a_second_broker_dies_and_leaves_again)
+{
+    start();
+    set_syncs("3", 1000);
+    write_for(20);
+    ck_assert(!is_in_sync(3));
+    house_node_crash(broker(2), SIM_CRASH_KILL);
+    write_for(8);
+    ck_assert(partition_in_isr(partition_at(1), 3));
+    int64_t committed = partition_at(1)->high_watermark;
+    write_for(20);
+    ck_assert(partition_in_isr(partition_at(1), 3));
+    ck_assert_int_gt(partition_at(1)->high_watermark, committed);
+    sim_host_boot(broker(2)->host);
+    house_node_start(broker(2), true);
+    write_for(15);
+    ck_assert(is_in_sync(2) && !is_in_sync(3));
+    end();
+}
+END_TEST
+
+START_TEST(nothing_changes_while_several_disks_are_slow_or_when_that_ends)
+{
+    static const struct {
+        const char *brokers;
+        int64_t sync_ms;
+    } rows[] = {{"123", 1000}, {"123", 5000}, {"13", 1000}, {"23", 3000}};
+    start();
+    int32_t before = epoch();
+    set_syncs(rows[_i].brokers, rows[_i].sync_ms);
+    write_for(40);
+    set_syncs(rows[_i].brokers, 0);
+    write_for(40);
+    ck_assert_int_eq(epoch(), before);
+    end();
+}
+END_TEST
+
+START_TEST(one_pause_changes_nothing)
+{
+    start();
+    int32_t before = epoch();
+    set_syncs("3", 9000);
+    write_for(1);
+    set_syncs("3", 0);
+    write_for(30);
+    ck_assert_int_eq(epoch(), before);
+    end();
+}
+END_TEST
+
+START_TEST(a_disk_that_alternates_leaves_once)
+{
+    start();
+    int32_t before = epoch();
+    for (int i = 0; i < 5; i++) {
+        set_syncs("3", 1000);
+        write_for(15);
+        set_syncs("3", 0);
+        write_for(15);
+    }
+    ck_assert_int_eq(epoch(), before + 1);
+    end();
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tc = tcase_create("slow_syncs");
+    tcase_set_timeout(tc, 120);
+    tcase_add_loop_test(tc, a_slow_leader_or_follower_is_replaced_named_and_returns, 0, 6);
+    tcase_add_test(tc, it_returns_when_a_second_broker_dies_and_leaves_again);
+    tcase_add_loop_test(tc, nothing_changes_while_several_disks_are_slow_or_when_that_ends, 0, 4);
+    tcase_add_test(tc, one_pause_changes_nothing);
+    tcase_add_test(tc, a_disk_that_alternates_leaves_once);
+    return unit_run(suite_create("slow_syncs"), tc);
+}
