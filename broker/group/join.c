@@ -303,6 +303,7 @@ static void turn_away(const struct join *j)
     }
     join_error(j, slice_str(""), ERR_GROUP_MAX_SIZE_REACHED);
     group_rebalance_maybe_complete(j->s, j->g);
+    group_rebalance_store_removal(j->s, j->g);
 }
 
 static enum err validate(const struct join *j)

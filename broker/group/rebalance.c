@@ -5,7 +5,8 @@
  * 2. Joins wait until every member has joined or the longest rebalance timeout expires. Missing
  *    dynamic members are removed; static members stay until their session expires. An empty group
  *    first waits group.initial.rebalance.delay.ms, extended while members keep arriving, up to
- *    their rebalance timeout.
+ *    their rebalance timeout. For members that may have waited at the former coordinator, it
+ *    counts from the load of the group, and is not extended.
  * 3. The coordinator bumps the generation, selects a protocol and responds to all joins.
  * 4. The leader's SyncGroup carries the assignment. When its record commits, all SyncGroup requests
  *    complete. If the write fails, all members rejoin. A generation has exactly one assignment.
@@ -65,11 +66,16 @@ void group_rebalance_propagate(struct step *s, struct group *g, enum err error)
 static void begin_initial_delay(struct step *s, struct group *g)
 {
     int64_t delay_ms = s->shard->config.initial_rebalance_delay_ms;
+    /* A first rebalance is not stored. Its members come to the next coordinator within a session.
+     */
+    bool may_resume =
+        g->was_loaded_empty && s->now.mono_ms - s->shard->loaded_ms < g->leader->session_timeout_ms;
+    int64_t began_ms = may_resume ? s->shard->loaded_ms : s->now.mono_ms;
+    g->was_loaded_empty = false;
     g->initial_delay_ms = delay_ms;
-    g->initial_left_ms = max_i64(rebalance_timeout_ms(g) - delay_ms, 0);
+    g->initial_left_ms = may_resume ? 0 : max_i64(rebalance_timeout_ms(g) - delay_ms, 0);
     g->new_member_added = false;
-    group_timer_arm(&s->shard->timers, &g->join_timer, GROUP_TIMER_INITIAL,
-                    s->now.mono_ms + delay_ms);
+    group_timer_arm(&s->shard->timers, &g->join_timer, GROUP_TIMER_INITIAL, began_ms + delay_ms);
 }
 
 void group_rebalance_initial_timer(struct step *s, struct group *g)
@@ -148,8 +154,10 @@ static void removal_settled(struct step *s, struct group_pending_append *p, enum
     }
 }
 
-/* Without this record the next coordinator would load the removed member, and wait for it. One is
- * in flight at a time, since each has the whole group. Apache Kafka may load it as stable. */
+/* Without this record the next coordinator would load the removed member, and wait for it. It is
+ * written in the join phase, which every removal begins, continues or ends: the assignment may be
+ * far off. One is in flight at a time, since each has the whole group. Apache Kafka may load it as
+ * stable. */
 void group_rebalance_store_removal(struct step *s, struct group *g)
 {
     const struct metadata_image *image = s->shard->image;
@@ -246,6 +254,9 @@ void group_rebalance_complete_join(struct step *s, struct group *g)
     ASSERT(g->state == GROUP_STATE_PREPARING_REBALANCE);
     group_timer_cancel(&s->shard->timers, &g->join_timer);
     remove_absent_dynamic_members(s, g);
+    if (g->members.count > 0) {
+        group_rebalance_store_removal(s, g);
+    }
     if (!elect_joined_leader(g)) {
         /* Only absent static members are left: their sessions will end, or one comes back. */
         log_warn(s->shard->log, "group", "no member rejoined", "group=%.*s members=%zu",

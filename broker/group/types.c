@@ -22,6 +22,7 @@ static void classic_loaded(struct step *s, struct group *g)
     for (struct group_member *m; (m = map_next(&g->members, &at)) != NULL;) {
         group_member_touch(s, m);
     }
+    g->was_loaded_empty = g->members.count == 0;
     if (g->members.count > (size_t)s->shard->config.max_size) {
         /* The limit was lowered: give members a chance to commit, then join again. */
         group_rebalance_prepare(s, g, "the loaded group is over group.max.size");

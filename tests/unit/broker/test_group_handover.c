@@ -102,6 +102,32 @@ START_TEST(the_next_coordinator_does_not_wait_for_a_removed_member)
 }
 END_TEST
 
+/* It leaves, or its rebalance timeout ends. No assignment follows. */
+START_TEST(nor_for_one_whose_removal_ends_the_join_phase)
+{
+    struct fix *f = start();
+    fix_join_now(f, (struct fix_join){.version = 3});
+    for (size_t i = 1; i < MEMBERS; i++) {
+        rejoin(f, i);
+    }
+    if (_i == 0) {
+        fix_leave(f, who[0]);
+    }
+    for (int second = 0; _i == 1 && second < 60; second++) {
+        fix_heartbeat(f, who[0]);
+        fix_pass(f, 1000);
+    }
+    ck_assert_str_eq(fix_state(f, "g"), "CompletingRebalance");
+    fix_failover(f);
+    ck_assert_int_eq(fix_heartbeat(f, who[0]), ERR_UNKNOWN_MEMBER_ID);
+    complete_without(f, 1);
+    sync_without(f, 1);
+    fix_failover(f);
+    ck_assert_str_eq(fix_state(f, "g"), "Stable");
+    fix_free(f);
+}
+END_TEST
+
 START_TEST(nor_for_one_that_may_not_know_its_id)
 {
     struct fix *f = start();
@@ -159,6 +185,45 @@ START_TEST(a_static_member_restarts_without_a_rebalance)
     ck_assert_int_eq(fix_joined(f, join)->generation_id, who[1].generation);
     fix_failover(f);
     ck_assert_int_eq(fix_heartbeat(f, who[1]), ERR_NONE);
+    fix_free(f);
+}
+END_TEST
+
+/* ---- the initial delay ---- */
+
+/* Two members join, and leave once they have a generation. */
+static int64_t first_rebalance_ms(struct fix *f, const char *group)
+{
+    int64_t began_ms = f->now.mono_ms;
+    size_t first = fix_join_now(f, (struct fix_join){.group = group, .instance = "a"});
+    size_t second = fix_join_now(f, (struct fix_join){.group = group, .instance = "b"});
+    while (fix_joined(f, first) == NULL) {
+        fix_pass(f, 100);
+    }
+    fix_leave(f, (struct fix_who){.group = group, .member = "", .instance = "a"});
+    ck_assert_ptr_nonnull(fix_joined(f, second));
+    fix_leave(f, (struct fix_who){.group = group, .member = "", .instance = "b"});
+    return f->now.mono_ms - began_ms;
+}
+
+START_TEST(the_initial_delay_counts_from_the_load)
+{
+    static const struct {
+        int64_t after_ms;
+        int64_t waits_ms;
+    } JOINS[] = {{0, 3000}, {1000, 2000}, {9000, 0}, {10000, 6000}}; /* a session is 10 s */
+    struct fix *f = fix_raw();
+    f->config.initial_rebalance_delay_ms = 3000;
+    fix_start(f);
+    ck_assert_int_eq(first_rebalance_ms(f, "g"), 6000);
+    for (size_t i = 0; i < ARRAY_LEN(JOINS); i++) {
+        fix_failover(f);
+        fix_pass(f, JOINS[i].after_ms);
+        ck_assert_int_eq(first_rebalance_ms(f, "g"), JOINS[i].waits_ms);
+        ck_assert_int_eq(first_rebalance_ms(f, "g"), 6000);
+    }
+    fix_failover(f);
+    ck_assert_int_eq(first_rebalance_ms(f, "new"), 6000);
     fix_free(f);
 }
 END_TEST
@@ -227,10 +292,12 @@ int main(void)
     tcase_add_test(tc, the_first_rebalance_writes_no_removal);
     tcase_add_test(tc, no_removal_is_written_while_kafka_may_load_it);
     tcase_add_loop_test(tc, the_next_coordinator_does_not_wait_for_a_removed_member, 0, 2);
+    tcase_add_loop_test(tc, nor_for_one_whose_removal_ends_the_join_phase, 0, 2);
     tcase_add_test(tc, nor_for_one_that_may_not_know_its_id);
     tcase_add_test(tc, one_removal_is_in_flight);
     tcase_add_test(tc, a_deferred_removal_ends_with_the_join_phase);
     tcase_add_test(tc, a_static_member_restarts_without_a_rebalance);
+    tcase_add_test(tc, the_initial_delay_counts_from_the_load);
     tcase_add_loop_test(tc, a_classic_successor_gets_the_last_commit, 0, 2);
     tcase_add_test(tc, a_successor_in_a_consumer_group_gets_the_last_commit);
     return fix_run(tc);
