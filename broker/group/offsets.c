@@ -26,6 +26,7 @@ struct group_offset *group_offset_find_or_create(struct group *g, struct slice t
     if (o == NULL) {
         o = MEM_NEW(struct group_offset);
         o->partition = partition;
+        list_init(&o->held);
         map_put(&t->offsets, MAP_KEY(o->partition), o);
     }
     return o;

@@ -48,7 +48,7 @@ enum err group_txn_hold(struct group_shard *shard, int64_t producer_id, uint64_t
         struct group_offset *o = group_offset_find_or_create(g, key.topic, key.partition);
         o->pending++;
         o->in_txn++;
-        o->held = sequence;
+        list_add_tail(&o->held, &r->in_offset);
     }
     arena_fini(&arena);
     return error;
@@ -67,6 +67,7 @@ static void release(struct group_shard *shard, struct group_txn_record *r, bool 
     ASSERT(o->pending > 0);
     o->pending--;
     o->in_txn--;
+    list_remove(&r->in_offset);
     if (commit) {
         error = group_offset_replay(g, &key, r->sequence, r->record);
         ASSERT(error == ERR_NONE);

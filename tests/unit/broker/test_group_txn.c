@@ -75,6 +75,35 @@ START_TEST(an_old_fetch_waits_only_for_earlier_offsets_of_its_partitions)
 }
 END_TEST
 
+/* A sync takes so long that the next producer's offset comes before the marker. */
+START_TEST(a_later_offset_does_not_end_that_wait)
+{
+    struct fix *f = fix_new();
+    uint64_t since = 0;
+    ck_assert_int_eq(txn_commit(f, 7, 0, 5), ERR_NONE);
+    ck_assert(is_early(f, 0, &since));
+    ck_assert_int_eq(txn_commit(f, 8, 0, 6), ERR_NONE);
+    ck_assert(is_early(f, 0, &since));
+    end(f, 7, true);
+    ck_assert(!is_early(f, 0, &since));
+    fix_free(f);
+}
+END_TEST
+
+START_TEST(nor_does_its_sync_prolong_it)
+{
+    struct fix *f = fix_new();
+    uint64_t since = 0;
+    ck_assert_int_eq(txn_commit(f, 7, 0, 5), ERR_NONE);
+    ck_assert(is_early(f, 0, &since));
+    end(f, 7, true);
+    f->hold = true;
+    txn_commit(f, 7, 0, 6);
+    ck_assert(!is_early(f, 0, &since));
+    fix_free(f);
+}
+END_TEST
+
 START_TEST(marker_decides)
 {
     struct fix *f = fix_new();
@@ -227,6 +256,8 @@ int main(void)
     TCase *tc = tcase_create("txn");
     tcase_add_test(tc, refuses_who_has_no_producer_id);
     tcase_add_test(tc, an_old_fetch_waits_only_for_earlier_offsets_of_its_partitions);
+    tcase_add_test(tc, a_later_offset_does_not_end_that_wait);
+    tcase_add_test(tc, nor_does_its_sync_prolong_it);
     tcase_add_test(tc, marker_decides);
     tcase_add_test(tc, a_refused_offset_is_not_pending);
     tcase_add_test(tc, a_group_with_pending_offsets_does_not_expire);
