@@ -151,6 +151,7 @@ void append_note(struct store_log *log, struct slice part)
         ASSERT(e == ERR_NONE);
         segment_note(seg, log->config.index_interval_bytes, &batch, seg->size);
         log_recent_add(log, &batch, seg->size);
+        empties_note(&seg->empties, &batch, seg->size);
         if (batch.leader_epoch >= 0) {
             epochs_assign(&log->epochs, batch.leader_epoch, batch.base_offset);
         }

@@ -102,51 +102,30 @@ enum err store_log_avoid_placeholders(struct store_log *log, bool needs_record,
     return e == ERR_CORRUPT ? ERR_NONE : e;
 }
 
-static enum err find_empty(struct narrowing *n, struct walk *walk, unsigned kinds,
-                           struct store_read_query *query)
+bool store_log_avoid_empty(const struct store_log *log, unsigned kinds, struct store_read *piece)
 {
-    uint32_t from = walk->position;
-    int64_t run_start = -1;
-    struct store_batch batch;
-    bool got = false;
-    TRY(walk_next(walk, &batch, &got));
-    while (walk->position - from < query->max_bytes) {
-        if (n->log->nowait && ++n->lookups > NOWAIT_LOOKUPS_MAX) {
-            return ERR_WOULD_BLOCK;
-        }
-        TRY(walk_next(walk, &batch, &got));
-        if (!got || batch.last_offset >= n->end_offset) {
+    if (kinds == 0 || piece->length == 0) {
+        return false;
+    }
+    const struct empties *all = &log->segments[log_segment_floor(log, piece->base_offset)].empties;
+    uint32_t run_start = 0;
+    uint32_t run_end = 0;
+    for (size_t i = empties_behind(all, (int64_t)piece->position); i < empties_count(all); i++) {
+        struct empty_batch batch = empties_at(all, i);
+        if (batch.position >= piece->position + piece->length) {
             break;
         }
-        bool is_marker = (batch.attributes & WIRE_BATCH_CONTROL) != 0;
+        bool follows = batch.position == run_end;
         unsigned kind =
-            (run_start >= 0 ? STORE_EMPTY_RUN : 0) | (is_marker ? STORE_EMPTY_MARKER : 0);
-        run_start = batch.record_count != 0 ? -1 : run_start >= 0 ? run_start : batch.base_offset;
-        if (run_start >= 0 && (kinds & kind) != 0) {
-            query->end_offset = run_start;
-            break;
+            (follows ? STORE_EMPTY_RUN : 0) | (batch.is_marker ? STORE_EMPTY_MARKER : 0);
+        run_start = follows ? run_start : batch.position;
+        run_end = (uint32_t)batch.position + WIRE_BATCH_HEADER;
+        if ((kinds & kind) != 0) {
+            piece->length = run_start - (uint32_t)piece->position;
+            return true;
         }
     }
-    return ERR_NONE;
-}
-
-enum err store_log_avoid_empty(struct store_log *log, unsigned kinds,
-                               struct store_read_query *query)
-{
-    if (kinds == 0 || log->offline || query->offset < log->start) {
-        return ERR_NONE;
-    }
-    struct narrowing n = {log, query->end_offset, 0};
-    struct place first;
-    struct walk walk;
-    bool found = false;
-    enum err e = next_batch(&n, query->offset, &first, &found);
-    if (e == ERR_NONE && found && first.last_offset + 1 < n.end_offset) {
-        TRY(walk_segment(&walk, log, &log->segments[first.segment], first.position));
-        e = find_empty(&n, &walk, kinds, query);
-        walk_end(&walk);
-    }
-    return e == ERR_CORRUPT ? ERR_NONE : e;
+    return false;
 }
 
 static bool has_epoch_start(const struct store_log *log, int64_t after, int64_t before)

@@ -31,9 +31,8 @@ enum store_empty {
     STORE_EMPTY_MARKER = 1 << 1, /* aiokafka and kafka-python, with read_committed */
 };
 
-/* After store_log_avoid_placeholders(): ends the query before the first of these kinds that follows
- * its first batch. This reads the headers of the whole piece, unless `kinds` is 0. */
-enum err store_log_avoid_empty(struct store_log *log, unsigned kinds,
-                               struct store_read_query *query) MUST_USE;
+/* Ends a verified piece, which store_log_avoid_placeholders() has chosen, before the first of these
+ * kinds that follows its first batch. False: it has none. This reads nothing. */
+bool store_log_avoid_empty(const struct store_log *log, unsigned kinds, struct store_read *piece);
 
 #endif

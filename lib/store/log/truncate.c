@@ -98,6 +98,7 @@ static void cut_state(struct store_log *log, int64_t end)
 {
     log->generation++;
     log_note_shrunk(log);
+    empties_clear(&log_active(log)->empties);
     log->flushed_below = 0;
     log->dir_version++;
     log->end = end;

@@ -176,6 +176,7 @@ bool store_log_view_done(struct store_log *log, struct store_view *view)
         struct segment *seg = &log->segments[first + i];
         struct segment *from = &copy->segments[i];
         seg->offsets.hint = from->offsets.hint;
+        empties_merge(&seg->empties, &from->empties);
         if (from->trust.missed > 0) {
             trust_note_miss(&seg->trust, from->trust.missed - 1);
         }

@@ -89,6 +89,7 @@ static enum err verify_batches(struct window *w, struct piece_scan *piece)
             piece->end = position;
             return ERR_NONE;
         }
+        empties_note(piece->empties, &batch, position);
         certain_end = batch.base_offset > piece->next_offset ? position : position + batch.size;
         position += batch.size;
         piece->next_offset = batch.last_offset + 1;

@@ -67,6 +67,7 @@ void segment_fini(struct segment *seg)
     index_fini(&seg->offsets);
     index_fini(&seg->times);
     txn_index_fini(&seg->txns);
+    empties_clear(&seg->empties);
     mem_free(seg->damage);
     seg->damage = NULL;
     seg->damage_count = 0;

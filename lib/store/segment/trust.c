@@ -57,6 +57,7 @@ static enum err verify_pinned(struct store_log *log, struct segment *seg, struct
                                .from = is_small ? span->position : trusted_end(seg, span),
                                .end = span->position + span->length,
                                .next_offset = span->base_offset,
+                               .empties = &seg->empties,
                                .nowait = log->nowait};
     if (piece.from >= piece.end) {
         return ERR_NONE;

@@ -17,14 +17,19 @@ struct world {
     struct store_log *log;
 };
 
+static void open_log(struct world *w)
+{
+    struct store_error why = {""};
+    struct store_log_options options = {
+        .files = w->files, .dir = "/t-0", .config = STORE_LOG_CONFIG_DEFAULT};
+    ck_assert_msg(store_log_open(&options, &w->log, &why) == ERR_NONE, "%s", why.text);
+}
+
 static struct world begin(void)
 {
     struct world w = {.disk = sim_disk_new_standalone(1)};
-    struct store_error why = {""};
     w.files = store_files_new(sim_disk_store(w.disk), 16);
-    struct store_log_options options = {
-        .files = w.files, .dir = "/t-0", .config = STORE_LOG_CONFIG_DEFAULT};
-    ck_assert_msg(store_log_open(&options, &w.log, &why) == ERR_NONE, "%s", why.text);
+    open_log(&w);
     return w;
 }
 
@@ -195,23 +200,68 @@ START_TEST(a_lost_range_shows_no_two_empty_batches_in_a_row)
 }
 END_TEST
 
-/* One leader epoch has all batches, so none is a placeholder. */
+static void verify(void *arg, struct store_log *log)
+{
+    struct reading *r = arg;
+    ck_assert_int_eq(store_log_find_span(log, &r->query, false, &r->span), ERR_NONE);
+    ck_assert_int_eq(store_log_verify_span(log, &r->span), ERR_NONE);
+}
+
+/* Where the broker learns of the empty batches. */
+enum source { APPEND, VERIFICATION, VERIFICATION_ON_VIEW, SOURCES };
+
+static struct store_read read_from(struct world *w, int64_t offset, enum source source)
+{
+    struct reading r = {.query = {offset, BATCHES, 1 << 20, true}};
+    struct store_read piece;
+    if (source != VERIFICATION_ON_VIEW) {
+        ck_assert_int_eq(store_log_read_verified(w->log, &r.query, true, &piece), ERR_NONE);
+        return piece;
+    }
+    struct store_view *view = store_log_view(w->log, offset, 1);
+    store_view_run(view, verify, &r);
+    ck_assert(store_log_view_done(w->log, view));
+    store_view_free(view);
+    ck_assert_int_eq(store_log_read_span(w->log, &r.span, &r.query, &piece), ERR_NONE);
+    return piece;
+}
+
+static void check_cut(struct world *w, unsigned empty, int64_t offset, enum source source)
+{
+    uint32_t length = 0;
+    int64_t run = offset;
+    for (; run < BATCHES && (run == offset || (empty >> run & 3) != 3); run++) {
+        length += (empty >> run & 1) != 0 ? WIRE_BATCH_HEADER : RECORD_BATCH_BYTES;
+    }
+    struct store_read piece = read_from(w, offset, source);
+    ck_assert(!store_log_avoid_empty(w->log, STORE_EMPTY_MARKER, &piece));
+    ck_assert_int_eq(store_log_avoid_empty(w->log, STORE_EMPTY_RUN, &piece), run < BATCHES);
+    ck_assert_uint_eq(piece.length, length);
+    store_read_done(&piece);
+}
+
+/* One leader epoch has all batches, so none is a placeholder. They replace other ones. */
 START_TEST(only_a_run_of_empty_batches_ends_a_piece)
 {
-    for (unsigned empty = 0; empty < 1U << BATCHES; empty += 2) {
+    for (unsigned i = 0; i < SOURCES << BATCHES; i++) {
+        unsigned empty = i / SOURCES;
+        enum source source = i % SOURCES;
         struct world w = begin();
-        int64_t run = 0;
         for (int32_t offset = 0; offset < BATCHES; offset++) {
+            put_in_epoch(&w, offset, offset == 0 ? (empty & 1) != 0 : true, 0);
+        }
+        ck_assert_int_eq(store_log_truncate_to(w.log, 1), ERR_NONE);
+        ck_assert_int_eq(store_log_sync_truncation(w.log), ERR_NONE);
+        for (int32_t offset = 1; offset < BATCHES; offset++) {
             put_in_epoch(&w, offset, (empty >> offset & 1) != 0, 0);
         }
-        while (run < BATCHES && (empty >> run & 3) != 3) {
-            run++;
+        if (source != APPEND) {
+            store_log_abandon(w.log);
+            open_log(&w);
         }
-        struct store_read_query query = {0, BATCHES, 1 << 20, true};
-        ck_assert_int_eq(store_log_avoid_empty(w.log, STORE_EMPTY_MARKER, &query), ERR_NONE);
-        ck_assert_int_eq(query.end_offset, BATCHES);
-        ck_assert_int_eq(store_log_avoid_empty(w.log, STORE_EMPTY_RUN, &query), ERR_NONE);
-        ck_assert_int_eq(query.end_offset, run);
+        for (int k = 0; k < 2 * BATCHES; k++) { /* backwards, and then what is known */
+            check_cut(&w, empty, BATCHES - 1 - k % BATCHES, source);
+        }
         end(&w);
     }
 }
