@@ -159,10 +159,10 @@ OTHER_SOFTWARE = [
          builds=NODES, needs=JAVA, may_skip=NO_DHE, parts="e2e-clients"),
     with_java("client-transactions", "transactions.py", "The transactions of each client library "
               "survive delayed requests, lost responses and moves.", ci="Debian's librdkafka"),
-    with_java("soak-kills", "soak.py --kills", "No library's applications skip, lose or repeat a "
-              "record while brokers are killed, but for its listed faults."),
-    with_java("soak-kafka", "soak.py --kafka", "The same applications run on Apache Kafka, for "
-              "comparison."),
+    with_java("soak-kills", "library_soak.py --kills", "No library's applications skip, lose or "
+              "repeat a record while brokers are killed, but for its listed faults."),
+    with_java("soak-kafka", "library_soak.py --kafka", "The same applications run on Apache Kafka, "
+              "for comparison."),
     Step("e2e-java-settings", "make e2e-java-settings",
          "The settings have Apache Kafka's definitions.", builds="build/opt/tests/e2e/settings",
          needs=JAVA),

@@ -1,4 +1,4 @@
-// The applications of soak.py, for the clients in Go: run.py puts this file beside each main.go.
+// The applications of library_soak.py in Go: run.py puts this file beside each main.go.
 package main
 
 import (
@@ -87,6 +87,7 @@ func soak(l soakLibrary) {
 	}
 	for app, seconds := range map[string]time.Duration{"member-a": 23, "member-b": 31} {
 		go during(app, seconds, func(ctx context.Context, life string) error {
+			context.AfterFunc(ctx, func() { say("closes") })
 			return l.member(ctx, servers, name, func(value []byte) {
 				say("read", life, fmt.Sprintf("%+q", value))
 			})

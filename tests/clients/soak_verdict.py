@@ -1,8 +1,8 @@
-"""What the applications of soak.py have reported, and what that says about their libraries.
+"""What the applications of library_soak.py have reported, and what that says about their libraries.
 
-A program prints `sent VALUE…` for what was acknowledged or committed, `read MEMBER VALUE`, and
-`fatal APPLICATION TEXT` when it must replace its client. A value is unique. It begins with
-"aborted-" if its transaction was never asked to commit."""
+A program prints `sent VALUE…` for what was acknowledged or committed, `read MEMBER VALUE`, `closes`
+before a member closes its consumer, and `fatal APPLICATION TEXT` when it must replace its client. A
+value is unique. It begins with "aborted-" if its transaction was never asked to commit."""
 import itertools
 import re
 import subprocess
@@ -11,7 +11,7 @@ import time
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import IO
+from typing import IO, NamedTuple
 
 FIRST_PARTITIONS = 2
 STALL_MAX_S = 20
@@ -22,6 +22,12 @@ SKIPS_AT_CLOSE = {"librdkafka-2.0", "librdkafka-2.16"}
 IGNORES_ABORTS = {"kafka-go"}
 REJOINS_AT_LEADER_MOVES = {"kafkajs"}
 HAS_NO_PRODUCER = {"kafka-go"}
+
+# The libraries' defaults.
+SESSION_S = defaultdict(lambda: 45, {"sarama": 10, "aiokafka": 10, "kafka-go": 30, "kafkajs": 30})
+REBALANCES_FOR_A_SESSION = {"aiokafka", "kafka-go"}  # either timeout may remove a silent member
+REJOIN_S = 8  # KafkaJS learns of a rebalance at a heartbeat, and then waits for its fetch
+LEAVE_S = 6  # from `closes` to the LeaveGroup, for which it also waits for its fetch
 
 
 class Log:
@@ -50,6 +56,7 @@ class Application:
         self.sent_before_end: set[str] = set()
         self.reads: list[tuple[str, str]] = []  # member and value
         self.first_read: dict[str, float] = {}
+        self.closes: list[float] = []
         self.fatal: list[str] = []
         threading.Thread(target=self.listen, args=[output], daemon=True).start()
 
@@ -63,6 +70,8 @@ class Application:
             elif kind == "read" and len(words) == 2:
                 self.reads.append((words[0], words[1]))
                 self.first_read.setdefault(words[1], time.time())
+            elif kind == "closes":
+                self.closes.append(time.time())
             elif kind == "fatal":
                 self.fatal.append(" ".join(words))
 
@@ -89,7 +98,7 @@ class Verdict:
     records: int = 0  # that its group and its copier had to read, and that it has written
     counts: Counter[str] = field(default_factory=Counter)
     stall_s: float = 0
-    brokers_stall_s: float = 0  # the longest that excuses() does not explain
+    brokers_stall_s: float = 0  # the longest, without the times of excuses()
     faults: list[str] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
 
@@ -149,29 +158,81 @@ def judge_writes(verdict: Verdict, app: Application, log: Log) -> None:
         verdict.count("behind" if is_last else "skipped", "copier", values)
 
 
-def excuses(app: Application, broker_logs: str) -> list[float]:
-    """The times until which the group did not wait for a broker: the ends of the sessions of
-    members whose LeaveGroup had reached no coordinator, and KafkaJS's own rebalances."""
-    events = re.findall(rf"^(\S+)Z +\w+ +group: ([a-z ]+) group={re.escape(app.group)} (.*)",
-                        broker_logs, re.MULTILINE)
-    left = {rest.split(" reason=")[0] for _, event, rest in events if event == "member leaves"}
-    return [datetime.fromisoformat(when + "+00:00").timestamp() for when, event, rest in events
-            if (event in ("member expired", "member did not rejoin") and rest not in left)
-            or (app.library in REJOINS_AT_LEADER_MOVES and "the leader rejoins" in rest)]
+class Event(NamedTuple):
+    """A line of a coordinator's log."""
+    time: float
+    name: str
+    rest: str
+
+    @property
+    def member(self) -> str:
+        return self.rest.split(" reason=")[0]
+
+
+Period = tuple[float, float]
+
+
+def events_of(group: str, broker_logs: str) -> list[Event]:
+    lines = re.findall(rf"^(\S+)Z +\w+ +group: ([a-z ]+) group={re.escape(group)} (.*)",
+                       broker_logs, re.MULTILINE)
+    return sorted(Event(datetime.fromisoformat(when + "+00:00").timestamp(), name, rest)
+                  for when, name, rest in lines)
+
+
+def last_sessions(app: Application, events: list[Event]) -> list[Period]:
+    """Those of members whose LeaveGroup has reached no coordinator. Each move begins a session
+    again, so it counts from the member's close if that is known."""
+    leaves = [event for event in events if event.name == "member leaves"]
+    joined = {event.member: event.time for event in events if event.name == "member joins"}
+    unheard = [close for close in app.closes
+               if not any(-1 < leave.time - close < LEAVE_S for leave in leaves)]
+    found = []
+    for end in events:
+        is_silent = end.name == "member expired" or (
+            end.name == "member did not rejoin" and app.library in REBALANCES_FOR_A_SESSION)
+        if is_silent and all(leave.member != end.member for leave in leaves):
+            start = end.time - SESSION_S[app.library]
+            closes = [close for close in unheard if joined.get(end.member, start) < close < start]
+            found.append((max(closes, default=start), end.time))
+    return found
+
+
+def own_rebalances(events: list[Event]) -> list[Period]:
+    """The join phases that the group's leader has begun."""
+    return [(start.time, min([start.time + REJOIN_S, *(
+        end.time for end in events if end.name == "generation" and end.time >= start.time)]))
+        for start in events if "the leader rejoins" in start.rest]
+
+
+def excuses(app: Application, broker_logs: str) -> list[Period]:
+    """When the group did not wait for a broker."""
+    events = events_of(app.group, broker_logs)
+    rejoins = app.library in REJOINS_AT_LEADER_MOVES
+    return sorted(last_sessions(app, events) + (own_rebalances(events) if rejoins else []))
+
+
+def seconds_outside(excused: list[Period], since: float, until: float) -> float:
+    seconds = 0.0
+    for start, end in excused:
+        seconds += max(min(start, until) - since, 0)
+        since = max(since, end)
+    return seconds + max(until - since, 0)
 
 
 def judge_stalls(verdict: Verdict, app: Application, log: Log, broker_logs: str) -> None:
     """A stall is the time by which the group reads a record later than the reference. A library
     finds added partitions when it likes, so they do not count."""
     excused = excuses(app, broker_logs)
+    worst = ""
     for value, since in itertools.chain(*(log.feed[p] for p in range(FIRST_PARTITIONS))):
         until = app.first_read.get(value, 0)
         if since >= log.began:
             verdict.stall_s = max(verdict.stall_s, until - since)
-            start = max([since, *(when for when in excused if when <= until)])
-            verdict.brokers_stall_s = max(verdict.brokers_stall_s, until - start)
+            if (seconds := seconds_outside(excused, since, until)) > verdict.brokers_stall_s:
+                verdict.brokers_stall_s = seconds
+                worst = time.strftime(f"{value} at %H:%M:%SZ", time.gmtime(since))
     if verdict.brokers_stall_s > STALL_MAX_S:
-        verdict.faults.append(f"{app.group}: stalled for {verdict.brokers_stall_s:.0f} s")
+        verdict.faults.append(f"{app.group}: stalled for {verdict.brokers_stall_s:.0f} s, {worst}")
 
 
 def judge(app: Application, late: Application, log: Log, broker_logs: str) -> Verdict:

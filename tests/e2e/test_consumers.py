@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """What consumers of one library or another rely on, although the protocol does not state it.
-tests/clients/soak.py runs the libraries themselves."""
+tests/clients/library_soak.py runs the libraries themselves."""
 import itertools
 import struct
 from collections.abc import Iterator

@@ -738,8 +738,7 @@ def planned(*words: str) -> dict[str, Any]:
 
 @case
 def two_hours_of_a_soak_have_every_workload_and_family() -> None:
-    draw = soak.draw  # type: ignore[attr-defined]  # mypy reads tests/clients/soak.py
-    tests = [planned(*draw(seed)) for seed in range(40)]
+    tests = [planned(*soak.draw(seed)) for seed in range(40)]
     assert {one["workload"][0] for one in tests} == set(WORKLOADS)
     assert {one["workload"][0] for one in tests if "tiered" in one["features"]} == features.RECORDS
     assert sorted(name for one in tests[:35] for name in one["nemesis"]) == sorted([*FAMILIES] * 5)

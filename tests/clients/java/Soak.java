@@ -1,4 +1,4 @@
-// The applications of soak.py: soak SERVERS NAME all|group.
+// The applications of library_soak.py: soak SERVERS NAME all|group.
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -96,6 +96,7 @@ public class Soak {
                 consumer.poll(Duration.ofSeconds(1))
                     .forEach(record -> System.out.println("read " + life + " " + record.value()));
             }
+            System.out.println("closes");
         }
     }
 

@@ -1,4 +1,4 @@
-// The applications of soak.py: soak SERVERS NAME all|group.
+// The applications of library_soak.py: soak SERVERS NAME all|group.
 "use strict";
 const { Kafka, logLevel, Partitioners } = require("kafkajs");
 const Runner = require("kafkajs/src/consumer/runner");
@@ -82,6 +82,9 @@ async function consume(groupId, seconds, options) {
       consumer.run(options(reject)).then(() => setTimeout(resolve, seconds * 1000), reject);
     });
   } finally {
+    if (groupId === name) {
+      console.log("closes");
+    }
     await consumer.disconnect();
   }
 }

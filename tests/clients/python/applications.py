@@ -1,4 +1,4 @@
-"""The applications of soak.py, for the libraries in Python: LIBRARY soak SERVERS NAME all|group."""
+"""The applications of library_soak.py in Python: LIBRARY soak SERVERS NAME all|group."""
 import asyncio
 import contextlib
 import importlib
@@ -237,6 +237,7 @@ def member(seconds: int, client: Confluent, life: str) -> None:
     while time.monotonic() < end:
         for value in client.poll():
             say("read", life, value.decode())
+    say("closes")
 
 
 def copier(client: Confluent, _: str) -> None:

@@ -1,0 +1,56 @@
+#!/usr/bin/python3
+"""Which stalls the soak of the client libraries excuses, and which just beside them it reports."""
+import os
+import sys
+import time
+from types import SimpleNamespace
+from typing import cast
+
+from lib import ROOT, case, main
+
+sys.path.append(os.path.join(ROOT, "tests/clients"))
+from soak_verdict import Application, Log, Verdict, judge_stalls  # noqa: E402
+
+JOINS = (0, "member joins", 'member=a reason=""')
+REJOINS = 'from=Stable generation=1 reason="the leader rejoins"'
+
+
+def stall(library: str, until: int, *events: tuple[int, str, str], close: int = 0) -> float:
+    """The brokers' part of the delay of a record that the reference has read at second 10."""
+    log, verdict = Log(), Verdict(library)
+    log.feed[0].append(("late", 10))
+    app = SimpleNamespace(library=library, group="g", closes=[close], first_read={"late": until})
+    judge_stalls(verdict, cast(Application, app), log, "\n".join(
+        time.strftime(f"%FT%T.000Z INFO  group: {name} group=g {rest}", time.gmtime(second))
+        for second, name, rest in events))
+    assert bool(verdict.faults) == (verdict.brokers_stall_s > 20)
+    return verdict.brokers_stall_s
+
+
+@case
+def only_the_session_of_a_silent_member_is_excused() -> None:
+    expires = (80, "member expired", "member=a")
+    assert stall("java-4.4", 83, JOINS, expires) == 25 + 3
+    assert stall("sarama", 83, JOINS, expires) == 60 + 3
+    assert stall("java-4.4", 83, JOINS, (80, "member did not rejoin", "member=a")) == 73
+    assert stall("java-4.4", 83, JOINS, (9, "member leaves", JOINS[2]), expires) == 73
+
+
+@case
+def it_counts_from_a_close_that_reached_no_coordinator() -> None:
+    expires = (80, "member expired", "member=a")
+    other_leaves = (13, "member leaves", 'member=b reason=""')
+    assert stall("java-4.4", 83, JOINS, expires, close=12) == 2 + 3
+    assert stall("java-4.4", 83, JOINS, other_leaves, expires, close=12) == 25 + 3
+
+
+@case
+def only_the_join_phases_of_kafkajs_are_excused() -> None:
+    events = (33, "rebalance", REJOINS), (38, "generation", "generation=2")
+    assert stall("kafkajs", 40, *events) == 23 + 2
+    assert stall("aiokafka", 40, *events) == 30
+    assert stall("kafkajs", 60, (10, "rebalance", REJOINS), (59, "generation", "generation=2")) == 42
+
+
+if __name__ == "__main__":
+    main(own_clusters=True)
