@@ -167,13 +167,11 @@ static void reply_offsets(struct broker *broker, struct net_request *req)
             fetch_group(broker, req, &request->groups[i], &response.groups[i]);
         }
     }
-    /* After that error librdkafka's consumer never reads its partitions, and its admin client
-     * crashes. After a close the consumer retries at the new coordinator. */
     int16_t error =
         response.groups_count == 1 ? response.groups[0].error_code : response.error_code;
     if (error == ERR_NOT_COORDINATOR &&
         broker_client_has(broker, req->conn, HABIT_DROPS_OFFSET_FETCH)) {
-        net_request_close(req);
+        broker_api_relay_offset_fetch(broker, req);
     } else {
         net_reply(req, &response);
     }

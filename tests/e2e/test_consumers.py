@@ -55,7 +55,11 @@ def pieces(broker: Connection, version: int, topic: str) -> Iterator[list[Batch]
 
 
 def leader(cluster: Cluster, topic: str, library: str = "") -> Connection:
-    broker = Connection("127.0.0.1", cluster.port(cluster.leader_of(topic, 0)))
+    return connect(cluster, cluster.leader_of(topic, 0), library)
+
+
+def connect(cluster: Cluster, node: str, library: str) -> Connection:
+    broker = Connection("127.0.0.1", cluster.port(node))
     if library:
         broker.call("ApiVersions", 3, ClientSoftwareName=library, ClientSoftwareVersion="1")
     return broker
@@ -330,6 +334,28 @@ def the_next_coordinator_does_not_wait_for_a_member_that_left(cluster: Cluster) 
         assert members(a, group) == 1
         join(a, group, stays)
         assert a.answer("JoinGroup", 3)["GenerationId"] == 3
+
+
+@case
+def a_former_coordinator_gets_the_offsets_for_librdkafka(cluster: Cluster) -> None:
+    """Its admin client never looks for another one."""
+    topic = new_topic(cluster, "relayed")
+    group = group_with_offset(cluster, topic)
+    other = f"broker-{roles(cluster)[1]}"
+    producer, consumer = producer_of(cluster, group), consumer_of(cluster, group)
+    with connect(cluster, other, "librdkafka") as broker, connect(cluster, other, "kgo") as kgo:
+        def fetch_all(client: Connection) -> Any:
+            return client.call("OffsetFetch", 9,
+                               Groups=[{"GroupId": group, "Topics": None}])["Groups"][0]
+        assert offset_of(broker, group, topic) == (0, 0)
+        producer.begin_transaction()
+        producer.send_offsets_to_transaction([TopicPartition(topic, 0, 1)],
+                                             consumer.consumer_group_metadata(), 60)
+        assert offset_of(broker, group, topic) == (Error.UNSTABLE_OFFSET_COMMIT, -1)
+        assert fetch_all(broker)["Topics"][0]["Partitions"][0]["CommittedOffset"] == 0
+        assert fetch_all(kgo)["ErrorCode"] == Error.NOT_COORDINATOR
+        producer.abort_transaction(60)
+    consumer.close()
 
 
 @case
