@@ -27,6 +27,7 @@ run: Any = importlib.import_module("run")  # of this folder; mypy would take tes
 
 KAFKA = "4.4.0"
 ROUND_S = 75  # longer than a session, which begins again at each move of its coordinator
+START_S = 240
 CATCH_UP_S = 100
 COORDINATORS = ("__consumer_offsets", "__transaction_state")
 SETTINGS = {"offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3,
@@ -220,6 +221,17 @@ def disturb(site: Site, feed: Feed, seconds: int, kills: bool) -> None:
             site.move_leaders(of_coordinators=False)
 
 
+def wait_for_the_end(applications: list[Application], log: Log) -> None:
+    """Gives up once no group has read a new record for CATCH_UP_S. What is missing is reported."""
+    with suppress(AssertionError):
+        wait_for(lambda: all(each.reads for each in applications), START_S, "every group reads")
+    read, idle_s = 0, 0
+    while idle_s < CATCH_UP_S and not all(is_caught_up(each, log) for each in applications):
+        time.sleep(1)
+        before, read = read, sum(len(each.first_read) for each in applications)
+        idle_s = idle_s + 1 if read == before else 0
+
+
 def soak(site: Site, commands: dict[str, list[str]], seconds: int, kills: bool) -> list[str]:
     log = Log()
     applications: list[Application] = []
@@ -242,7 +254,7 @@ def soak(site: Site, commands: dict[str, list[str]], seconds: int, kills: bool) 
     feed = Feed(site, log)
     try:
         early = launch("", "all")
-        wait_for(lambda: all(each.has_begun(log) for each in early), 240, "every application runs")
+        wait_for(lambda: all(each.has_begun(log) for each in early), START_S, "every program runs")
         log.began = time.time()
         disturb(site, feed, seconds, kills)
         feed.writes = False
@@ -250,9 +262,7 @@ def soak(site: Site, commands: dict[str, list[str]], seconds: int, kills: bool) 
         late = launch("-late", "group")  # they read what compaction has left
         for each in early:
             each.sent_before_end = set(each.sent)
-        with suppress(AssertionError):  # what is missing then is reported
-            wait_for(lambda: time.sleep(1) or all(  # type: ignore
-                is_caught_up(each, log) for each in applications), CATCH_UP_S, "the end")
+        wait_for_the_end(applications, log)
         logs = site.broker_logs()
         verdicts = [judge(first, second, log, logs) for first, second in zip(early, late)]
     finally:

@@ -20,14 +20,12 @@ COLUMNS = ("lost", "skipped", "repeated", "aborted")
 # The faults of compatibility.md that only the library can fix.
 SKIPS_AT_CLOSE = {"librdkafka-2.0", "librdkafka-2.16"}
 IGNORES_ABORTS = {"kafka-go"}
-REJOINS_AT_LEADER_MOVES = {"kafkajs"}
 HAS_NO_PRODUCER = {"kafka-go"}
 
 # The libraries' defaults.
 SESSION_S = defaultdict(lambda: 45, {"sarama": 10, "aiokafka": 10, "kafka-go": 30, "kafkajs": 30})
 REBALANCES_FOR_A_SESSION = {"aiokafka", "kafka-go"}  # either timeout may remove a silent member
-REJOIN_S = 8  # KafkaJS learns of a rebalance at a heartbeat, and then waits for its fetch
-LEAVE_S = 6  # from `closes` to the LeaveGroup, for which it also waits for its fetch
+LEAVE_S = 6  # from `closes` to the LeaveGroup, at most
 
 
 class Log:
@@ -98,7 +96,7 @@ class Verdict:
     records: int = 0  # that its group and its copier had to read, and that it has written
     counts: Counter[str] = field(default_factory=Counter)
     stall_s: float = 0
-    brokers_stall_s: float = 0  # the longest, without the times of excuses()
+    brokers_stall_s: float = 0  # the longest, without last_sessions()
     faults: list[str] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
 
@@ -194,21 +192,7 @@ def last_sessions(app: Application, events: list[Event]) -> list[Period]:
             start = end.time - SESSION_S[app.library]
             closes = [close for close in unheard if joined.get(end.member, start) < close < start]
             found.append((max(closes, default=start), end.time))
-    return found
-
-
-def own_rebalances(events: list[Event]) -> list[Period]:
-    """The join phases that the group's leader has begun."""
-    return [(start.time, min([start.time + REJOIN_S, *(
-        end.time for end in events if end.name == "generation" and end.time >= start.time)]))
-        for start in events if "the leader rejoins" in start.rest]
-
-
-def excuses(app: Application, broker_logs: str) -> list[Period]:
-    """When the group did not wait for a broker."""
-    events = events_of(app.group, broker_logs)
-    rejoins = app.library in REJOINS_AT_LEADER_MOVES
-    return sorted(last_sessions(app, events) + (own_rebalances(events) if rejoins else []))
+    return sorted(found)
 
 
 def seconds_outside(excused: list[Period], since: float, until: float) -> float:
@@ -222,7 +206,7 @@ def seconds_outside(excused: list[Period], since: float, until: float) -> float:
 def judge_stalls(verdict: Verdict, app: Application, log: Log, broker_logs: str) -> None:
     """A stall is the time by which the group reads a record later than the reference. A library
     finds added partitions when it likes, so they do not count."""
-    excused = excuses(app, broker_logs)
+    excused = last_sessions(app, events_of(app.group, broker_logs))
     worst = ""
     for value, since in itertools.chain(*(log.feed[p] for p in range(FIRST_PARTITIONS))):
         until = app.first_read.get(value, 0)

@@ -12,7 +12,6 @@ sys.path.append(os.path.join(ROOT, "tests/clients"))
 from soak_verdict import Application, Log, Verdict, judge_stalls  # noqa: E402
 
 JOINS = (0, "member joins", 'member=a reason=""')
-REJOINS = 'from=Stable generation=1 reason="the leader rejoins"'
 
 
 def stall(library: str, until: int, *events: tuple[int, str, str], close: int = 0) -> float:
@@ -42,14 +41,6 @@ def it_counts_from_a_close_that_reached_no_coordinator() -> None:
     other_leaves = (13, "member leaves", 'member=b reason=""')
     assert stall("java-4.4", 83, JOINS, expires, close=12) == 2 + 3
     assert stall("java-4.4", 83, JOINS, other_leaves, expires, close=12) == 25 + 3
-
-
-@case
-def only_the_join_phases_of_kafkajs_are_excused() -> None:
-    events = (33, "rebalance", REJOINS), (38, "generation", "generation=2")
-    assert stall("kafkajs", 40, *events) == 23 + 2
-    assert stall("aiokafka", 40, *events) == 30
-    assert stall("kafkajs", 60, (10, "rebalance", REJOINS), (59, "generation", "generation=2")) == 42
 
 
 if __name__ == "__main__":

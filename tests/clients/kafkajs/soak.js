@@ -73,7 +73,8 @@ async function transactions(producer, life) {
 
 // `options` gets a function that ends the consumer with an error.
 async function consume(groupId, seconds, options) {
-  const consumer = kafka().consumer({ groupId });
+  // The remedy of compatibility.md for the waits after a leader move.
+  const consumer = kafka().consumer({ groupId, maxWaitTimeInMs: 500 });
   try {
     await consumer.connect();
     await consumer.subscribe({ topic: "feed" });
