@@ -19,7 +19,7 @@ struct relay {
 static bool is_refused(const struct wire_offset_fetch_response_groups *answer)
 {
     bool refused = answer->error_code == ERR_NOT_COORDINATOR ||
- answer->error_code == ERR_GROUP_AUTHORIZATION_FAILED;
+                   answer->error_code == ERR_GROUP_AUTHORIZATION_FAILED;
     for (int32_t t = 0; t < answer->topics_count; t++) {
         for (int32_t i = 0; i < answer->topics[t].partitions_count; i++) {
             refused |= answer->topics[t].partitions[i].error_code == ERR_TOPIC_AUTHORIZATION_FAILED;
@@ -40,8 +40,8 @@ static void on_offsets(void *arg, enum err e, const void *body, struct net_respo
     }
     struct wire_offset_fetch_response response = {.groups = got->groups, .groups_count = 1};
     if (req->header.api_version < VERSION_BATCHED) {
-        group_offset_fetch_downgrade(&relay->group, got->groups, req->header.api_version, &req->arena,
-                                     &response);
+        group_offset_fetch_downgrade(&relay->group, got->groups, req->header.api_version,
+                                     &req->arena, &response);
     }
     net_reply(req, &response);
 }
@@ -65,13 +65,13 @@ void broker_api_relay_offset_fetch(struct broker *broker, struct net_request *re
     }
     struct wire_offset_fetch_request relayed = {
         .groups = &relay->group, .groups_count = 1, .require_stable = request->require_stable};
-    struct net_call_args args = {
-        .api = WIRE_API_OFFSET_FETCH,
-        .version = (int16_t)max_i64(req->header.api_version, VERSION_BATCHED),
-        .request = &relayed,
-        .timeout_ms = TIMEOUT_MS,
-        .done = on_offsets,
-        .arg = relay};
+    struct net_call_args args = {.api = WIRE_API_OFFSET_FETCH,
+                                 .version =
+                                     (int16_t)max_i64(req->header.api_version, VERSION_BATCHED),
+                                 .request = &relayed,
+                                 .timeout_ms = TIMEOUT_MS,
+                                 .done = on_offsets,
+                                 .arg = relay};
     int32_t index = group_partition_for(relay->group.group_id, topic->partition_count);
     if (broker_peers_call(broker->peers, metadata_partition(topic, index)->leader, &args) == NULL) {
         net_request_close(req);

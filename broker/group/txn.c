@@ -65,9 +65,9 @@ static void release(struct group_shard *shard, struct group_txn_record *r, bool 
     struct group *g = group_find(shard, key.group);
     struct group_offset *o = group_offset_find(g, key.topic, key.partition);
     ASSERT(o->pending > 0);
+    list_remove(&r->in_offset);
     o->pending--;
     o->in_txn--;
-    list_remove(&r->in_offset);
     if (commit) {
         error = group_offset_replay(g, &key, r->sequence, r->record);
         ASSERT(error == ERR_NONE);
