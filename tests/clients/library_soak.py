@@ -17,7 +17,8 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 from ends import finish
 from nodes import APACHE, Nodes, fetch_jars
-from soak_verdict import FIRST_PARTITIONS, Application, Log, is_caught_up, judge, print_table
+from soak_verdict import (COORDINATOR_PARTITIONS, FIRST_PARTITIONS, Application, Log, is_caught_up,
+                          judge, print_table)
 
 from lib import DIR, Cluster, Error, wait_for  # isort: skip
 from probes import errors  # isort: skip
@@ -30,7 +31,8 @@ ROUND_S = 75  # longer than a session, which begins again at each move of its co
 START_S = 240
 CATCH_UP_S = 100
 COORDINATORS = ("__consumer_offsets", "__transaction_state")
-SETTINGS = {"offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3,
+SETTINGS = {"offsets.topic.num.partitions": COORDINATOR_PARTITIONS,
+            "transaction.state.log.num.partitions": COORDINATOR_PARTITIONS,
             "group.initial.rebalance.delay.ms": 3000, "log.cleaner.backoff.ms": 2000}
 COMPACTED = {"cleanup.policy": "compact", "segment.ms": 10000, "delete.retention.ms": 10000,
              "min.cleanable.dirty.ratio": 0.01}

@@ -3,6 +3,7 @@
 A program prints `sent VALUE…` for what was acknowledged or committed, `read MEMBER VALUE`, `closes`
 before a member closes its consumer, and `fatal APPLICATION TEXT` when it must replace its client. A
 value is unique. It begins with "aborted-" if its transaction was never asked to commit."""
+import functools
 import itertools
 import re
 import subprocess
@@ -14,6 +15,7 @@ from datetime import datetime
 from typing import IO, NamedTuple
 
 FIRST_PARTITIONS = 2
+COORDINATOR_PARTITIONS = 3
 STALL_MAX_S = 20
 COLUMNS = ("lost", "skipped", "repeated", "aborted")
 
@@ -25,6 +27,7 @@ HAS_NO_PRODUCER = {"kafka-go"}
 # The libraries' defaults.
 SESSION_S = defaultdict(lambda: 45, {"sarama": 10, "aiokafka": 10, "kafka-go": 30, "kafkajs": 30})
 REBALANCES_FOR_A_SESSION = {"aiokafka", "kafka-go"}  # either timeout may remove a silent member
+REPLACED_S = 2  # until a former coordinator truncates its log, at most
 LEAVE_S = 6  # from `closes` to the LeaveGroup, at most
 
 
@@ -170,11 +173,23 @@ class Event(NamedTuple):
 Period = tuple[float, float]
 
 
+def time_of(stamp: str) -> float:
+    return datetime.fromisoformat(stamp + "+00:00").timestamp()
+
+
 def events_of(group: str, broker_logs: str) -> list[Event]:
-    lines = re.findall(rf"^(\S+)Z +\w+ +group: ([a-z ]+) group={re.escape(group)} (.*)",
-                       broker_logs, re.MULTILINE)
-    return sorted(Event(datetime.fromisoformat(when + "+00:00").timestamp(), name, rest)
-                  for when, name, rest in lines)
+    """Without the LeaveGroup requests that a coordinator has taken when it was already replaced:
+    it then truncates the group's partition."""
+    code = functools.reduce(lambda code, letter: (31 * code + ord(letter)) % 2**32, group, 0)
+    partition = min(code, 2**32 - code) % COORDINATOR_PARTITIONS
+    cuts = [time_of(when) for when in re.findall(
+        rf"^(\S+)Z .* log truncated partition=__consumer_offsets-{partition} ", broker_logs,
+        re.MULTILINE)]
+    events = sorted(Event(time_of(when), name, rest) for when, name, rest in re.findall(
+        rf"^(\S+)Z +\w+ +group: ([a-z ]+) group={re.escape(group)} (.*)", broker_logs,
+        re.MULTILINE))
+    return [event for event in events if event.name != "member leaves"
+            or not any(0 < cut - event.time < REPLACED_S for cut in cuts)]
 
 
 def last_sessions(app: Application, events: list[Event]) -> list[Period]:

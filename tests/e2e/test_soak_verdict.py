@@ -20,7 +20,8 @@ def stall(library: str, until: int, *events: tuple[int, str, str], close: int = 
     log.feed[0].append(("late", 10))
     app = SimpleNamespace(library=library, group="g", closes=[close], first_read={"late": until})
     judge_stalls(verdict, cast(Application, app), log, "\n".join(
-        time.strftime(f"%FT%T.000Z INFO  group: {name} group=g {rest}", time.gmtime(second))
+        time.strftime("%FT%T.000Z INFO  ", time.gmtime(second))
+        + (f"group: {name} group=g {rest}" if name else rest)
         for second, name, rest in events))
     assert bool(verdict.faults) == (verdict.brokers_stall_s > 20)
     return verdict.brokers_stall_s
@@ -41,6 +42,15 @@ def it_counts_from_a_close_that_reached_no_coordinator() -> None:
     other_leaves = (13, "member leaves", 'member=b reason=""')
     assert stall("java-4.4", 83, JOINS, expires, close=12) == 2 + 3
     assert stall("java-4.4", 83, JOINS, other_leaves, expires, close=12) == 25 + 3
+
+
+@case
+def a_replaced_coordinator_is_none() -> None:
+    """The group is in partition 1."""
+    for partition, second, seconds in (1, 10, 25 + 3), (0, 10, 73), (1, 12, 73):
+        cut = f"replica: log truncated partition=__consumer_offsets-{partition} from=2 to=1"
+        assert stall("java-4.4", 83, JOINS, (9, "member leaves", JOINS[2]), (second, "", cut),
+                     (80, "member expired", "member=a")) == seconds
 
 
 if __name__ == "__main__":
