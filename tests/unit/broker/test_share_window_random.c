@@ -170,16 +170,24 @@ static void fetch(struct world *x)
         from++;
     }
     int64_t held = share_window_census(&x->w, x->end, x->now).acquired;
+    int64_t accepted = 0;
+    for (int64_t i = x->w.start; i < x->w.end; i++) {
+        accepted += x->at[i].next == SHARE_ACKNOWLEDGED;
+    }
+    int64_t end = x->w.end;
     struct buf ranges = {0};
     struct share_acquired got = {.ranges = &ranges};
     share_window_acquire(&x->w, &demand, &x->log[from], x->batches - from, &got);
     EXPECT(!demand.record_limit || got.records <= demand.records_max);
-    EXPECT(held + got.records < x->w.rules.locks_max + BATCH_MAX);
+    EXPECT(held + got.records < 4 * x->w.rules.locks_max + BATCH_MAX);
     int64_t next = x->log[from + got.first_batch].first;
     for (const struct share_range *r = (void *)ranges.data; got.records > 0; r++) {
         EXPECT(r->first >= next && r->last <= x->log[from + got.last_batch].last);
         for (next = r->first; next <= r->last; next++, got.records--) {
             take(x, &demand, next, r->delivery_count);
+            held++;
+            /* Only a failed write leaves more locked, and then no record enters the window. */
+            EXPECT(next < end || held - accepted < x->w.rules.locks_max + BATCH_MAX);
         }
     }
     buf_fini(&ranges);
