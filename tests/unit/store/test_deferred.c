@@ -203,7 +203,8 @@ END_TEST
 
 START_TEST(blocks_that_readers_hold_are_limited)
 {
-    enum { LARGE = 1 << 20, COUNT = STORE_DEFERRED_BYTES_MAX / LARGE };
+    enum { LARGE = 1 << 20, WHOLE = STORE_DEFERRED_BYTES_MAX / 4 / LARGE };
+    enum { COUNT = WHOLE + (STORE_DEFERRED_BYTES_MAX - WHOLE * LARGE) / (LARGE / 4) };
     struct world *w = world_new(1, LARGE);
     struct tail_pool *pool = tail_pool_new(w->fs, LARGE);
     struct tail *tail = tail_new(pool);
