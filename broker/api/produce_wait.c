@@ -2,7 +2,10 @@
 #include "broker/api/produce_wait.h"
 
 #include "base/mem.h"
+#include "broker/clients/client.h"
+#include "broker/clients/window.h"
 #include "broker/replica/replicas.h"
+#include "net/server/pipeline.h"
 
 /* From when the creation of a log began, so a slow disk holds up a connection only once. */
 enum { NEW_LOG_WAIT_MS = 2000 };
@@ -15,7 +18,8 @@ struct produce_queue {
     struct list requests;    /* struct produce_wait */
     bool is_advancing;       /* advance() is at work on it */
     struct replica_wait log; /* if the first waits for one */
-    struct net_timer timer;  /* ends that wait */
+    int held;                /* if not 0, all of them wait for the rest of their window */
+    struct net_timer timer;  /* ends either wait */
 };
 
 static void on_timer(void *arg);
@@ -119,13 +123,24 @@ static void advance(struct produce_queue *queue)
     free_if_empty(queue);
 }
 
-static void on_timer(void *arg)
+static void end_wait(struct produce_queue *queue)
 {
-    struct produce_queue *queue = arg;
+    queue->held = 0;
+    net_timer_stop(&queue->timer);
     list_remove(&queue->log.node);
     if (!must_wait(first_of(queue))) {
         advance(queue);
     }
+}
+
+static void on_timer(void *arg)
+{
+    struct produce_queue *queue = arg;
+    if (queue->held > 0) {
+        producer_window_note_miss(broker_client_window(queue->broker, queue->conn, true),
+                                  net_now_ms(queue->broker->loop));
+    }
+    end_wait(queue);
 }
 
 static void on_coordinator_response(void *wait)
@@ -148,15 +163,65 @@ static void on_gone(void *arg)
     }
 }
 
+static int open_requests(const struct net_conn *conn)
+{
+    return net_conn_open_requests(conn, PRODUCER_WINDOW_MAX + 1);
+}
+
+/* True: the new request is held, and so are those in its queue. */
+static bool maybe_hold(struct produce_wait *wait)
+{
+    struct net_conn *conn = wait->req->conn;
+    int held = wait->queue == NULL ? 1 : wait->queue->held + 1;
+    struct producer_window *window = broker_client_window(wait->broker, conn, false);
+    if (window == NULL || (wait->queue != NULL && wait->queue->held == 0)) {
+        return false;
+    }
+    int open = open_requests(conn);
+    if (!producer_window_holds(window, open, held, net_now_ms(wait->broker->loop))) {
+        return false;
+    }
+    queue_of(wait)->held = held;
+    if (held == 1) {
+        net_timer_set(&wait->queue->timer, producer_window_hold_ms(window, open, held));
+    }
+    return true;
+}
+
 void produce_wait_begin(struct produce_wait *wait)
 {
     struct net_request *req = wait->req;
+    wait->bytes = req->frame.len;
     wait->txn = produce_txn_new(wait->broker, req, on_coordinator_response, wait);
     wait->queue = map_get(&wait->broker->produce_queues, MAP_KEY(req->conn));
+    bool is_held = maybe_hold(wait);
     if (wait->queue == NULL && !must_wait(wait)) {
         wait->ready(wait);
         return;
     }
     list_add_tail(&queue_of(wait)->requests, &wait->node);
     net_request_on_close(req, on_gone, wait);
+    if (!is_held && wait->queue->held > 0) {
+        end_wait(wait->queue);
+    }
+}
+
+void produce_wait_end(const struct produce_wait *wait, int64_t sync_ms)
+{
+    struct broker *broker = wait->broker;
+    struct net_conn *conn = wait->req->conn;
+    if (net_request_cancelled(wait->req)) {
+        return;
+    }
+    int open = open_requests(conn);
+    sync_ms = wait->bytes > PRODUCER_WINDOW_REQUEST_BYTES_MAX ? 0 : sync_ms;
+    struct producer_window *window = broker_client_window(broker, conn, sync_ms > 0 && open > 1);
+    if (window == NULL) {
+        return;
+    }
+    producer_window_note_response(window, open, sync_ms, net_now_ms(broker->loop));
+    struct produce_queue *queue = map_get(&broker->produce_queues, MAP_KEY(conn));
+    if (queue != NULL && queue->held > 0 && queue->held == open - 1) {
+        net_timer_set(&queue->timer, producer_window_hold_ms(window, open - 1, queue->held));
+    }
 }

@@ -8,6 +8,15 @@
 
 enum { PRODUCES_MAX = 1024, PRODUCES_BYTES_MAX = 1 << 20, HELD_UP_MS = 250, HELD_UP_SYNCS = 4 };
 
+int net_conn_open_requests(const struct net_conn *conn, int max)
+{
+    int count = 0;
+    for (const struct list *at = conn->open.next; at != &conn->open && count < max; at = at->next) {
+        count++;
+    }
+    return count;
+}
+
 void net_request_note_sync_time(struct net_request *req, int64_t sync_ms)
 {
     struct slot *slot = slot_of(req);

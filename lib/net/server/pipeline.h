@@ -14,7 +14,11 @@
 
 #include "base/base.h"
 
+struct net_conn;
 struct net_request;
+
+/* For a handler: how many of the connection's requests handlers have, counted up to `max`. */
+int net_conn_open_requests(const struct net_conn *conn, int max);
 
 /* For a handler: the request waits for a disk whose syncs usually take so long. The longest counts.
  */

@@ -1,5 +1,6 @@
 /* A producer like librdkafka's default one: no idempotence, a request for each batch, and no limit
- * on those in flight. What a leader has appended but not acknowledged, a failover stores twice. */
+ * on those in flight. What a leader has appended but not acknowledged, a failover stores twice.
+ * And one like Java's, which keeps a window of requests in flight. */
 #include "store/store.h"
 #include "tests/lib/batches.h"
 #include "tests/lib/house.h"
@@ -10,6 +11,7 @@ enum {
     EVERY_MS = 5,
     IN_FLIGHT_MAX = 8, /* of any client */
     CALL_MS = 60000,
+    REFILL_US = 300,
 };
 
 static struct house w;
@@ -46,31 +48,49 @@ static void on_produced(void *arg, enum err e, const void *body, struct net_resp
         e == ERR_NONE && response->responses[0].partition_responses[0].error_code == 0;
 }
 
-static void produce_for(int64_t ms)
+static void send_to(int32_t partition)
 {
     struct buf bytes = {0};
     batch_put(&bytes, &(struct batch_spec){0, 1, -1, 1767225600000, 20});
+    struct wire_produce_request_topic_data_partition_data data = {partition, buf_slice(&bytes)};
+    struct wire_produce_request_topic_data topic = {
+        .name = slice_str("t"), .partition_data = &data, .partition_data_count = 1};
+    struct wire_produce_request request = {
+        .acks = -1, .timeout_ms = CALL_MS, .topic_data = &topic, .topic_data_count = 1};
+    sim_host_enter(w.client_host);
+    net_call(w.client, &(struct net_call_args){.api = WIRE_API_PRODUCE,
+                                               .version = 9,
+                                               .request = &request,
+                                               .timeout_ms = CALL_MS,
+                                               .done = on_produced});
+    sim_host_leave();
+    buf_fini(&bytes);
+    t.sent++;
+}
+
+/* Replaces one acknowledged request every REFILL_US. Returns the acknowledgements. */
+static int64_t saturate_for(int64_t ms, int window)
+{
+    int64_t before = t.acknowledged;
+    for (int64_t us = 0; us < ms * 1000; us += REFILL_US) {
+        if (t.sent - t.acknowledged < window) {
+            send_to(0);
+        }
+        house_run_for(&w, REFILL_US);
+    }
+    return t.acknowledged - before;
+}
+
+static void produce_for(int64_t ms)
+{
     t.open_max = t.open_sum = t.unread_sum = 0;
     for (int64_t i = 0; i < ms / EVERY_MS; i++) {
-        struct wire_produce_request_topic_data_partition_data data = {
-            (int32_t)(t.sent++ % PARTITIONS), buf_slice(&bytes)};
-        struct wire_produce_request_topic_data topic = {
-            .name = slice_str("t"), .partition_data = &data, .partition_data_count = 1};
-        struct wire_produce_request request = {
-            .acks = -1, .timeout_ms = CALL_MS, .topic_data = &topic, .topic_data_count = 1};
-        sim_host_enter(w.client_host);
-        net_call(w.client, &(struct net_call_args){.api = WIRE_API_PRODUCE,
-                                                   .version = 9,
-                                                   .request = &request,
-                                                   .timeout_ms = CALL_MS,
-                                                   .done = on_produced});
-        sim_host_leave();
+        send_to((int32_t)(t.sent % PARTITIONS));
         house_run_for(&w, EVERY_MS * 1000L);
         t.open_max = max_i64(t.open_max, appended() - t.acknowledged);
         t.open_sum += appended() - t.acknowledged;
         t.unread_sum += t.sent - appended();
     }
-    buf_fini(&bytes);
 }
 
 /* Broker 1 leads. The syncs of the brokers in the bit set `slow` take `sync_ms`. */
@@ -141,18 +161,55 @@ START_TEST(slow_syncs_hardly_leave_a_request_in_the_socket)
 }
 END_TEST
 
-START_TEST(nor_in_the_first_round_trip_of_a_connection)
+static void reconnect(void)
 {
-    start(LEADER, 300);
-    HOUSE_UNTIL(&w, 30, t.acknowledged == t.sent);
     sim_host_enter(w.client_host);
     net_client_free(w.client);
     w.client = net_client_new(
         w.client_loop, &(struct net_client_options){.host = "b1", .port = HOUSE_BROKER_PORT});
     sim_host_leave();
+}
+
+START_TEST(nor_in_the_first_round_trip_of_a_connection)
+{
+    start(LEADER, 300);
+    HOUSE_UNTIL(&w, 30, t.acknowledged == t.sent);
+    reconnect();
     produce_for(1000);
     ck_assert_int_le(20 * t.unread_sum, t.open_sum);
     end();
+}
+END_TEST
+
+/* In two groups that take turns, each request would wait for two syncs. */
+START_TEST(the_window_of_a_saturated_producer_shares_a_sync)
+{
+    enum { SYNC_MS = 20, SYNCS = 100 };
+    start(ALL, SYNC_MS);
+    for (int window = 3; window <= 5; window += 2) {
+        saturate_for(SYNCS * SYNC_MS, window);
+        ck_assert_int_gt(saturate_for(SYNCS * SYNC_MS, window), window * SYNCS * 2 / 3);
+    }
+    HOUSE_UNTIL(&w, 30, t.acknowledged == t.sent);
+    send_to(0); /* the rest of its window never comes */
+    house_run_for(&w, 3000L * SYNC_MS);
+    ck_assert_int_eq(t.acknowledged, t.sent);
+    end();
+}
+END_TEST
+
+START_TEST(a_held_request_does_not_outwait_its_connection)
+{
+    start(ALL, 20);
+    saturate_for(1000, 5);
+    HOUSE_UNTIL(&w, 30, t.acknowledged == t.sent);
+    send_to(0);
+    house_run_for(&w, 5000);
+    ck_assert_int_eq(appended(), t.sent - 1);
+    reconnect();
+    house_run_for(&w, 5000);
+    ck_assert_int_eq(appended(), t.sent);
+    house_fini(&w);
 }
 END_TEST
 
@@ -164,5 +221,7 @@ int main(void)
                         ARRAY_LEN(rows));
     tcase_add_loop_test(tc, slow_syncs_hardly_leave_a_request_in_the_socket, 0, ARRAY_LEN(rows));
     tcase_add_test(tc, nor_in_the_first_round_trip_of_a_connection);
+    tcase_add_test(tc, the_window_of_a_saturated_producer_shares_a_sync);
+    tcase_add_test(tc, a_held_request_does_not_outwait_its_connection);
     return unit_run(suite_create("pipeline"), tc);
 }
