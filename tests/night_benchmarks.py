@@ -26,7 +26,7 @@ def stalls(name: str, only: str, shows: str, **more: Any) -> Step:
 
 
 def synced(name: str, options: str, shows: str, **more: Any) -> Step:
-    return Step(name, f"make bench-synced 'BENCH=--baseline none {options}'", shows,
+    return Step(name, f"make bench-synced 'BENCH=--baseline none --builds craft {options}'", shows,
                 builds=f"{LOADS} {PROGRAMS}model_disk", needs="root", **more)
 
 

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 
 from fleet import Client, Figures, Run, new_topic
 from measure import Cluster
+from synced_cluster import ModelCluster
 
 PARTITIONS = 6
 RECORD_BYTES = 1024
@@ -22,7 +23,7 @@ Pass = tuple[int, float]  # records and seconds of one call of a tool
 
 
 def has_defaults(cluster: Cluster) -> bool:
-    return cluster.size == 1
+    return cluster.size == 1 or isinstance(cluster, ModelCluster)
 
 
 def partitions_of(cluster: Cluster) -> int:

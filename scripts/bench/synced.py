@@ -34,6 +34,15 @@ And:
   reopened      the first and the second write to each of 1,002 logs after a clean restart
   queue         50 share consumers read three partitions; then with an unsynced state topic
   idempotent    the row librdkafka with enable.idempotence; then one record to each of 1,002 logs
+  perf-tool     kafka-producer-perf-test with its defaults, to one partition
+  busy-logs     one broker, and small batches to 3,000 logs of 192 KiB: device bytes for each byte
+  large         batches of 100 kB to 36 partitions at full speed
+  lone          one write at a time; then 1,000 records a second, with the servers' CPU time
+  retention     250,000 records of 100 B a second to six partitions with segments of 25 MB; then
+                the same while retention deletes them
+
+Apache Kafka 4.4 also runs queue, idempotent, perf-tool, busy-logs and large on the same devices,
+if `make bench` has fetched its jars. It has its defaults, so it syncs nothing.
 
 To save memory, pump's values are zeroes. With --verify they are random, the large loads end after
 600 MB, and only this build runs. After each row the file systems are mounted again. All replicas
@@ -50,17 +59,18 @@ import time
 import traceback
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from functools import partial
+from functools import cache, partial
 from typing import NamedTuple
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 import measure
+import perf_tools
 import workers
-from fleet import Figures, java_client, pump_consume
+from fleet import Client, Figures, java_client, pump_consume
 from stalls_cluster import DEADLINE_S, Topic, poll
-from synced_cluster import (CLOUD, SPINNING, SYNCED, UNLIMITED, UNSYNCED, WAIT_S, Model,
-                            ModelCluster)
+from synced_cluster import (CLOUD, JARS, SPINNING, SYNCED, UNLIMITED, UNSYNCED, WAIT_S,
+                            KafkaModelCluster, Model, ModelCluster)
 from table import build_baseline, line_of
 
 import isolate
@@ -68,7 +78,7 @@ from raw import Raw
 from size import IS_SMALL, sized
 from wire import Connection
 
-JARS = os.path.expanduser("~/.cache/craft-kafka/4.4.0/jars")
+HAS_JAVA = os.path.isdir(JARS) and not IS_SMALL
 THOUSAND, THREE_THOUSAND, TEN_THOUSAND = sized((30, 60, 90), (1002, 3000, 9999))
 MINUTE_S = sized(1, 60)
 VERIFIED_RECORDS = 600_000
@@ -104,6 +114,9 @@ def bounded(cluster: ModelCluster) -> list[object]:
 def librdkafka(cluster: ModelCluster, *properties: str, model: Model = CLOUD) -> Figures:
     topic, records = synced("keyed", sized(30, 120)), sized(1000, 40_000)
     cluster.prepare(topic)
+    if isinstance(cluster, KafkaModelCluster):
+        cluster.generate("latency", topic.name, 3 * records, 1024, "rate=5000", "keys=10000",
+                         *properties)
     cluster.limit(model)
     done = cluster.generate("latency", topic.name, records, 1024, "rate=5000", "keys=10000",
                             *properties)
@@ -208,7 +221,7 @@ def transactions(cluster: ModelCluster) -> Figures:
     transact()
     cluster.limit(CLOUD)
     figures = {"librdkafka_ms": statistics.median(timed(transact) for _ in range(count)) * 1000}
-    if os.path.isdir(JARS) and not IS_SMALL:
+    if HAS_JAVA:
         with java_client(JARS, "Transactions.java", cluster.bootstrap, topic.name) as java:
             java.request(2 * count)
             figures["java_ms"] = java.request(count)["p50_ms"]
@@ -303,6 +316,8 @@ def queue(cluster: ModelCluster) -> Figures:
                   "--record-bytes", 100, "--total", records)
     workers.new_group(cluster, topic.name)
     cluster.limit(CLOUD)
+    if isinstance(cluster, KafkaModelCluster):
+        return {"records/s": [rate() for _ in range(cluster.warm_up)][-1]}
     figures = {"records/s": rate()}
     cluster.configure(Topic("__share_group_state", 0), "flush.messages", UNSYNCED["flush.messages"])
     return figures | {"unsynced_records/s": rate()}
@@ -324,9 +339,94 @@ def idempotent(cluster: ModelCluster) -> Figures:
     return figures | {"to_each_s": time.monotonic() - began}
 
 
+@cache
+def perf_jvm() -> Client:
+    """One for all clusters, so that it is warm. It ends with the benchmark's namespace."""
+    return java_client(JARS, "PerfTools.java").__enter__()
+
+
+def perf_tool(cluster: ModelCluster) -> Figures:
+    def rate(records: int) -> float:
+        cluster.count(topic, records)
+        return records / perf_tools.produce(perf_jvm(), cluster, topic.name, records)[1]
+
+    if not HAS_JAVA:
+        return {}
+    topic = synced("perf", 1)
+    cluster.add(topic)
+    rate(100_000 * cluster.warm_up)
+    cluster.limit(CLOUD)
+    return {"records/s": statistics.median(rate(40_000) for _ in range(3))}
+
+
+def busy_logs(cluster: ModelCluster) -> Figures:
+    topic = synced("busy", THREE_THOUSAND)._replace(replicas=1)
+    cluster.prepare(topic)
+    for _ in range(3):  # a smaller segment defers no write
+        cluster.write_to_each(topic, records=64)
+    cluster.limit(CLOUD)
+    before = cluster.disks[0].counters()[1]
+    done = cluster.write(topic, "--total", 150 * topic.partitions)
+    cluster.limit(UNLIMITED)
+    written = cluster.disks[0].counters()[1] - before
+    return {"device_bytes_per_byte": written / done["records"] / 1024,
+            "records/s": done["records"] / done["seconds"]}
+
+
+def large(cluster: ModelCluster) -> Figures:
+    def write(seconds: float) -> Figures:
+        return cluster.write(topic, "--connections", 2, "--batches", 1, "--records", 100,
+                             "--record-bytes", 1000, *bounded(cluster), seconds=seconds)
+
+    topic = synced("large", 36)
+    cluster.prepare(topic)
+    cluster.limit(CLOUD)
+    write(sized(0.2, 3) * cluster.warm_up)
+    cluster.limit(CLOUD)
+    before, began = cluster.disks[0].counters()[1], time.monotonic()
+    stored_bytes = write(sized(0.2, 6))["records"] * 1000
+    isolate.must("sync", "--file-system", *(disk.path for disk in cluster.disks))
+    return {"MB/s": stored_bytes / 1e6 / (time.monotonic() - began),
+            "device_bytes_per_byte": (cluster.disks[0].counters()[1] - before) / stored_bytes}
+
+
+def lone(cluster: ModelCluster) -> Figures:
+    one, topic = synced("one", 1), synced("light", 30)
+    cluster.add(one)
+    cluster.prepare(topic)
+    cluster.limit(CLOUD)
+    alone = cluster.write(one, "--connections", 1, "--in-flight", 1, "--batches", 1,
+                          seconds=sized(0.2, 2))
+    before = cluster.cpu_s()
+    light = cluster.write(topic, "--connections", 1, "--batches", 1, "--rate", 1000,
+                          seconds=sized(0.2, 3))
+    return {"lone_ms": alone["p50_ms"], "light_ms": light["p50_ms"],
+            "light_p99_ms": light["p99_ms"],
+            "light_cpu_us": (cluster.cpu_s() - before) * 1e6 / light["records"]}
+
+
+def retention(cluster: ModelCluster) -> Figures:
+    def p99_ms() -> float:
+        return cluster.write(topic, "--connections", 4, "--batches", 1, "--records", 100,
+                             "--record-bytes", 100, "--rate", sized(10_000, 250_000),
+                             seconds=sized(1, 12))["p99_ms"]
+
+    segment_bytes = str(sized(1 << 20, 25_000_000))
+    topic = Topic("rolled", 6, config=SYNCED | {"segment.bytes": segment_bytes})
+    cluster.prepare(topic)
+    cluster.limit(CLOUD)
+    figures = {"rolling_p99_ms": p99_ms()}
+    if cluster.verifies:
+        return figures
+    cluster.configure(topic, "retention.bytes", segment_bytes)
+    return figures | {"deleting_p99_ms": p99_ms(), "left_MB": cluster.size_on(topic, 1) / 1e6}
+
+
 class Row(NamedTuple):
     run: Callable[[ModelCluster], Figures]
     settings: dict[str, object] = {}  # of the brokers
+    brokers: int = 3
+    has_kafka: bool = False
 
 
 ROWS = {
@@ -345,8 +445,15 @@ ROWS = {
     "acks-0": Row(lambda cluster: weak_acks(cluster, "--no-acks")),
     "acks-1": Row(lambda cluster: weak_acks(cluster, "--acks", 1)),
     "reopened": Row(reopened),
-    "queue": Row(queue),
-    "idempotent": Row(idempotent),
+    "queue": Row(queue, has_kafka=True),
+    "idempotent": Row(idempotent, has_kafka=True),
+    "perf-tool": Row(perf_tool, has_kafka=True),
+    "busy-logs": Row(busy_logs, brokers=1, has_kafka=True),
+    "large": Row(large, has_kafka=True),
+    "lone": Row(lone),
+    "retention": Row(retention, dict.fromkeys(
+        ["log.retention.check.interval.ms", "log.initial.task.delay.ms",
+         "log.segment.delete.delay.ms"], measure.TIMER_MS)),
 }
 
 
@@ -356,35 +463,45 @@ def read_options() -> argparse.Namespace:
     parser.add_argument("--only", default=",".join(ROWS), help="rows, separated by commas")
     parser.add_argument("--bin", default="build/opt/bin")
     parser.add_argument("--baseline", help="its programs, or none; default: the previous release")
+    parser.add_argument("--builds", default="craft,baseline,kafka", help="those that run, in order")
+    parser.add_argument("--disk", default="cloud", choices=["cloud", "spinning", "own"],
+                        help="in place of the cloud disks; own: this machine's")
     parser.add_argument("--override", action="append", default=[], metavar="NAME=VALUE",
                         help="a setting of all brokers")
     parser.add_argument("--verify", action="store_true", help="read all records back")
     options = parser.parse_args()
     for name in set(options.only.split(",")) - set(ROWS):
         parser.error(f"there is no row {name}; there are {', '.join(ROWS)}")
+    if options.verify and options.disk == "own":
+        parser.error("--verify needs modelled disks")
     return options
 
 
 def run_rows(options: argparse.Namespace, programs: dict[str, str]) -> int:
     isolate.must("ip", "link", "set", "lo", "up")
     measure.Cluster.data = isolate.scratch()
+    ModelCluster.disk_kind = options.disk
     overrides = dict(pair.split("=", 1) for pair in options.override)
     failed = []
     print(f"# {measure.machine()}", flush=True)
     for name in options.only.split(","):
+        row = ROWS[name]
         results: dict[str, Figures] = {}
-        for build, directory in programs.items():
+        for build in options.builds.split(","):
+            if build not in programs or (build == "kafka" and not row.has_kafka):
+                continue
+            kind = KafkaModelCluster if build == "kafka" else ModelCluster
             try:
-                with ModelCluster(directory, build, ROWS[name].settings | overrides,
-                                  options.verify) as cluster:
-                    figures = ROWS[name].run(cluster)
+                with kind(programs[build], build, row.settings | overrides, options.verify,
+                          row.brokers) as cluster:
+                    figures = row.run(cluster)
                     results[build] = cluster.verify() if options.verify else figures
                     print(f"{name:17} {build:9} {line_of(results[build])}", flush=True)
                     assert not figures.get("isr_shrinks"), "an ISR has shrunk"
             except (Exception, SystemExit):
                 print(f"{name:17} {build:9} FAILED\n{traceback.format_exc()}", flush=True)
                 failed += [name] if build == "craft" else []
-        if len(results) == 2:
+        if results.keys() >= {"craft", "baseline"}:
             ratios = {key: results["craft"][key] / value
                       for key, value in results["baseline"].items() if value}
             print(f"{name:17} {'ratio':9} {line_of(ratios)}", flush=True)
@@ -401,6 +518,8 @@ def main() -> None:
     programs = {"craft": options.bin}
     if not options.verify and (baseline := options.baseline or build_baseline()) != "none":
         programs["baseline"] = os.path.abspath(baseline)
+    if HAS_JAVA and not options.verify:
+        programs["kafka"] = options.bin  # for its commands
     sys.exit(isolate.run(partial(run_rows, options, programs)))
 
 

@@ -5,6 +5,7 @@ import hashlib
 import os
 import shutil
 import struct
+import tempfile
 import time
 from collections import Counter
 from collections.abc import Iterator
@@ -13,14 +14,17 @@ from typing import NamedTuple
 
 import measure
 from fleet import Client, Figures, pump_consume, pump_fleet
+from peer import COMMON, FACTORS, java_command
 from stalls_cluster import DEADLINE_S, SlowCluster, Topic, poll
 
 import isolate
-from lib import scrape
+from lib import Node, scrape
 from size import sized
 from wire import Connection
 
 MODEL_DISK = os.path.join(os.path.dirname(measure.PUMP), "model_disk")
+KAFKA_RELEASE = "4.4.0"
+JARS = os.path.expanduser(f"~/.cache/craft-kafka/{KAFKA_RELEASE}/jars")
 DISK_BYTES = 32 << 30
 LOOP_CTL_GET_FREE, LOOP_CONFIGURE = 0x4C82, 0x4C0A
 LO_FLAGS_AUTOCLEAR, LO_FLAGS_DIRECT_IO = 4, 16
@@ -82,12 +86,35 @@ class Disk:
         return struct.unpack("2q", os.pread(self.model.fileno(), 16, 32))
 
 
+class OwnDisk(Disk):
+    """A directory on this machine's disk, which all brokers share. No model applies to it."""
+
+    def __init__(self, path: str, undo: contextlib.ExitStack) -> None:
+        os.makedirs(measure.BENCH_DIR, exist_ok=True)
+        self.path = undo.enter_context(tempfile.TemporaryDirectory(dir=measure.BENCH_DIR))
+        os.symlink(self.path, path)
+
+    def attach(self) -> None:
+        pass
+
+    def set(self, model: Model) -> None:
+        pass
+
+    def counters(self) -> tuple[int, ...]:
+        device = os.stat(self.path).st_dev
+        stat = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat").read_text()
+        return int(stat.split()[4]), int(stat.split()[6]) * 512
+
+
 class ModelCluster(SlowCluster):
     """The controller's files are in memory."""
 
-    def __init__(self, programs: str, name: str, settings: dict[str, object],
-                 verifies: bool) -> None:
-        super().__init__(programs, name)
+    disk_kind = "cloud"  # --disk: what rows get that ask for CLOUD
+    warm_up = 1  # a factor for the records that a row sends before it measures
+
+    def __init__(self, programs: str, name: str, settings: dict[str, object], verifies: bool,
+                 size: int = 3) -> None:
+        super().__init__(programs, name, size)
         self.layout, self.environment, self.verifies = [], {}, verifies
         self.controller = self.node("controller", 1)
         self.nodes = [self.node("broker", n) for n in self.numbers]
@@ -101,11 +128,11 @@ class ModelCluster(SlowCluster):
 
     def __enter__(self) -> "ModelCluster":
         with contextlib.ExitStack() as undo:
-            self.fresh()  # `craft cluster` formats them
+            self.format()
             undo.callback(shutil.rmtree, self.dir)
-            self.stop()
             # All before the first mount, which a later model_disk would keep in its namespace.
-            self.disks = [Disk(f"{self.dir}/disk-{n}", undo) for n in self.numbers]
+            kind = OwnDisk if self.disk_kind == "own" else Disk
+            self.disks = [kind(f"{self.dir}/disk-{n}", undo) for n in self.numbers]
             for n, node, disk in zip(self.numbers, self.nodes, self.disks):
                 disk.attach()
                 shutil.move(node.path, self.log_dirs(n)[0])
@@ -126,6 +153,10 @@ class ModelCluster(SlowCluster):
             print(f"# the nodes' logs are in {self.keep_logs()}", flush=True)
         self.undo.close()
 
+    def format(self) -> None:
+        self.fresh()
+        self.stop()
+
     def log_dirs(self, broker: int) -> list[str]:
         return [f"{self.dir}/disk-{broker}/data"]
 
@@ -134,7 +165,7 @@ class ModelCluster(SlowCluster):
         for disk in self.disks:
             disk.set(UNLIMITED)
             isolate.must("sync", "--file-system", disk.path)
-            disk.set(model)
+            disk.set(SPINNING if (model, self.disk_kind) == (CLOUD, "spinning") else model)
 
     def checkpoints(self) -> float:
         """Of the broker that has completed the fewest."""
@@ -226,3 +257,34 @@ class ModelCluster(SlowCluster):
                 assert consumer.request(records)["records"] >= records
             verified += records
         return {"verified_records": verified}
+
+
+class KafkaModelCluster(ModelCluster):
+    """Apache Kafka at its defaults, so it syncs no topic."""
+
+    warm_up = 5
+
+    def node(self, role: str, number: int) -> Node:
+        path = f"{self.dir}/{role}-{number}"
+        return Node(path, kafka=KAFKA_RELEASE, command=java_command(JARS, f"{path}.properties"))
+
+    def format(self) -> None:
+        del self.settings["log.flush.interval.messages"]
+        os.makedirs(self.dir)
+        quorum = f"127.0.0.1:{self.port_base + 1001}"
+        own = [("controller", 3001, f"CONTROLLER://{quorum}")] + [
+            ("broker", n, f"PLAINTEXT://127.0.0.1:{self.port_base + n}") for n in self.numbers]
+        for node, (role, number, listener) in zip([self.controller, *self.nodes], own):
+            node.settings = {**COMMON, **dict.fromkeys(FACTORS, self.size), "log.dirs": node.path,
+                             "process.roles": role, "node.id": number, "listeners": listener,
+                             "controller.quorum.voters": f"3001@{quorum}"}
+            node.format()
+            node.settings = {}  # the file has them, and gets more
+
+    def launch(self, node: Node) -> None:
+        node.launch()
+        Path(f"{node.path}.pid").write_text(f"{node.pid}\n")
+
+    def add(self, topic: Topic) -> None:
+        super().add(topic._replace(config={key: value for key, value in topic.config.items()
+                                           if key not in SYNCED}))
