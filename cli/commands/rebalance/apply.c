@@ -37,9 +37,14 @@ static void apply(struct cli *cli)
     }
     throttle_release(cli, SLICE_NULL); /* of an interrupted run */
     drained_undo_for(cli, moves);
-    carry_out(cli, moves,
-              carry_options_of(cli, has_file ? REASSIGNMENTS_MAY_RESIZE
-                                             : REASSIGNMENTS_KEEP_SIZE_IF_ABLE));
+    int32_t skipped = carry_out(cli, moves,
+                                carry_options_of(cli, has_file ? REASSIGNMENTS_MAY_RESIZE
+                                                               : REASSIGNMENTS_KEEP_SIZE_IF_ABLE));
+    if (skipped > 0) {
+        cli_complain(cli,
+                     "%" PRId32 " partitions on hold were not moved; see `craft archive status`",
+                     skipped);
+    }
     if (!cli->has_failed) {
         printf(moves->count == 0 ? "all is even: nothing moved\n" : "%" PRId32 " partitions done\n",
                moves->count);

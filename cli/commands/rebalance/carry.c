@@ -9,6 +9,7 @@
 #include "cli/client/admin/log_dirs.h"
 #include "cli/client/admin/throttle.h"
 #include "cli/commands/rebalance/arrival.h"
+#include "cli/commands/rebalance/held.h"
 #include "base/search.h"
 
 enum {
@@ -129,6 +130,44 @@ static void drop_changed(struct cli *cli, struct parts *batch)
         }
     }
     batch->count = kept;
+}
+
+static bool removes_serving_replica(struct cli *cli, const struct part *part)
+{
+    const struct wire_metadata_response_topics_partitions *now =
+        cluster_find_partition(cli, part->topic, part->partition);
+    for (int32_t i = 0; now != NULL && i < now->replica_nodes_count; i++) {
+        int32_t id = now->replica_nodes[i];
+        if (!ids_contain(part->replicas, part->replica_count, id) &&
+            !ids_contain(now->offline_replicas, now->offline_replicas_count, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A hold may have begun since the plan. Returns how many moves leave the batch. */
+static int32_t drop_held(struct cli *cli, struct parts *batch)
+{
+    client_restart_clock(cli);
+    struct parts held = held_among(cli, batch);
+    if (held.count == 0) {
+        return 0;
+    }
+    const struct wire_list_partition_reassignments_response *moves = ask_moves(cli);
+    cluster_ask(cli, parts_topics(batch, &cli->arena), batch->count);
+    int32_t count = batch->count;
+    batch->count = 0;
+    for (int32_t i = 0; i < count; i++) {
+        const struct part *part = &batch->items[i];
+        if (parts_find(&held, part->topic, part->partition) != NULL &&
+            !is_on_its_way(moves, part) && removes_serving_replica(cli, part)) {
+            cli_say(cli, "%s is skipped: it is on hold", part_name(part, &cli->arena));
+        } else {
+            batch->items[batch->count++] = *part;
+        }
+    }
+    return count - batch->count;
 }
 
 static void throttle(struct cli *cli, const struct parts *batch, int64_t rate, struct slice *undo)
@@ -258,11 +297,12 @@ struct carry_options carry_options_of(const struct cli *cli, enum reassignments_
                                   .batch = (int32_t)cli_number(cli, "batch", 0)};
 }
 
-void carry_out(struct cli *cli, struct parts *moves, struct carry_options options)
+int32_t carry_out(struct cli *cli, struct parts *moves, struct carry_options options)
 {
     struct carrier c = {.cli = cli, .total = moves->count, .shown = -1};
     struct parts ended = {0};
     struct slice undo = SLICE_NULL;
+    int32_t skipped = 0;
     int32_t step = options.batch > 0 ? options.batch : BATCH_USUAL;
     for (int32_t at = 0; at < moves->count; at += step) {
         struct parts batch = {.items = moves->items + at,
@@ -270,6 +310,8 @@ void carry_out(struct cli *cli, struct parts *moves, struct carry_options option
         parts_sort(&batch);
         if (options.only_adds) {
             drop_changed(cli, &batch);
+        } else {
+            skipped += drop_held(cli, &batch);
         }
         if (batch.count == 0) {
             continue;
@@ -289,4 +331,5 @@ void carry_out(struct cli *cli, struct parts *moves, struct carry_options option
         }
     }
     arrival_wait(cli, &ended);
+    return skipped;
 }

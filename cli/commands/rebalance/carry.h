@@ -26,8 +26,9 @@ void carry_mind_signals(struct cli *cli);
 
 /* Returns when every partition lives where it shall, the brokers know it, and throttles are taken
  * back. What is there already, or on its way, is not begun again. What the cluster refuses, or
- * somebody gives up meanwhile, is told, and fails the command in the end. */
-void carry_out(struct cli *cli, struct parts *moves, struct carry_options options);
+ * somebody gives up meanwhile, is told, and fails the command in the end. A move that takes a
+ * serving replica from a partition on hold (held.h) is skipped and told; returns their number. */
+int32_t carry_out(struct cli *cli, struct parts *moves, struct carry_options options);
 
 /* Tells what the cluster refused, but for the error that is `expected`. */
 void carry_complain(struct cli *cli, const struct parts *parts, enum err expected);

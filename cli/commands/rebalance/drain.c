@@ -8,7 +8,7 @@
 #include "cli/commands/rebalance/space.h"
 #include "base/search.h"
 
-enum { PAUSE_MS = 200 };
+enum { PAUSE_MS = 200, HOLD_PAUSE_MS = 2000 };
 
 /* ---- what can't move ---- */
 
@@ -199,6 +199,28 @@ static void begin(struct cli *cli, struct parts *moves, const struct survey *sur
     }
 }
 
+/* Returns the partitions without a leader that stay. */
+static struct parts move_all(struct cli *cli, struct survey *survey, struct parts kept)
+{
+    struct parts moves = survey_moves(cli, survey);
+    bool has_waited = false;
+    /* New topics may come to the broker meanwhile. */
+    while ((moves.count > 0 || survey->held.count > 0) && !cli->has_failed) {
+        if (moves.count == 0 && !has_waited) {
+            has_waited = true;
+            cli_say(cli, "waiting for %" PRId32 " partitions on hold; see `craft archive status`",
+                    survey->held.count);
+        }
+        if (moves.count == 0 ||
+            carry_out(cli, &moves, carry_options_of(cli, REASSIGNMENTS_KEEP_SIZE_IF_ABLE)) > 0) {
+            client_pause(cli, HOLD_PAUSE_MS);
+        }
+        kept = survey_broker(cli, survey->drained, survey);
+        moves = survey_moves(cli, survey);
+    }
+    return kept;
+}
+
 static void check(struct cli *cli)
 {
     cli_require(cli, cli_has(cli, "wait") || !(cli_has(cli, "throttle") || cli_has(cli, "batch")),
@@ -231,18 +253,22 @@ static void drain(struct cli *cli)
     struct parts moves = survey_moves(cli, &survey);
     space_explain(cli, &survey);
     move_leaders(cli, &survey);
-    if (!cli_has(cli, "wait") && moves.count > 0) {
-        begin(cli, &moves, &survey);
+    if (!cli_has(cli, "wait") && (moves.count > 0 || survey.held.count > 0)) {
+        if (moves.count > 0) {
+            begin(cli, &moves, &survey);
+        }
+        if (survey.held.count > 0) {
+            cli_complain(cli,
+                         "%" PRId32 " partitions on hold stay on broker %" PRId32
+                         "; see `craft archive status`",
+                         survey.held.count, id);
+        }
         report_leaderless(cli, &kept, id);
         return;
     }
     carry_mind_signals(cli);
-    throttle_release(cli, SLICE_NULL);            /* of an interrupted run */
-    while (moves.count > 0 && !cli->has_failed) { /* new topics may come to it meanwhile */
-        carry_out(cli, &moves, carry_options_of(cli, REASSIGNMENTS_KEEP_SIZE_IF_ABLE));
-        kept = survey_broker(cli, id, &survey);
-        moves = survey_moves(cli, &survey);
-    }
+    throttle_release(cli, SLICE_NULL); /* of an interrupted run */
+    kept = move_all(cli, &survey, kept);
     report_leaderless(cli, &kept, id);
     if (!cli->has_failed) {
         wait_until_empty(cli, id);
@@ -268,7 +294,8 @@ const struct cli_verb cli_broker_drain = {
         "stop it and\n"
         "run `craft broker unregister`, or undo the drain with --undo or `craft rebalance "
         "apply`.\n\n"
-        "Partitions without a leader stay and are listed; the exit code is then 1.",
+        "Partitions without a leader stay and are listed; the exit code is then 1.\n"
+        "So do those on hold in the archive, if the broker runs; --wait waits for the hold to end.",
     .examples = "craft broker drain 3 --wait --throttle 50000000 {B}",
     .options = options,
     .check = check,

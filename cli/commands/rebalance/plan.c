@@ -138,6 +138,11 @@ void plan_take(struct cli *cli, struct survey *out)
                                         .brokers = cli_joined(cli, "brokers", ","),
                                         .drained = SURVEY_NOBODY},
                 out);
+    if (out->held.count > 0) {
+        cli_say(cli,
+                "the plan leaves out %" PRId32 " partitions on hold; see `craft archive status`",
+                out->held.count);
+    }
     survey_plan(cli, out);
     space_explain(cli, out);
 }

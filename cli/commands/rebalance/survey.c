@@ -4,6 +4,7 @@
 #include "base/grow.h"
 #include "base/text.h"
 #include "cli/commands/rebalance/drained.h"
+#include "cli/commands/rebalance/held.h"
 #include "cli/commands/rebalance/space.h"
 #include "base/search.h"
 
@@ -196,6 +197,26 @@ static void limit_to_drain(struct survey *survey)
     survey->plan.only_needed = true;
 }
 
+static void keep_held(struct cli *cli, struct survey *survey)
+{
+    struct parts movable = {0};
+    for (int32_t i = 0; i < survey->plan.partition_count; i++) {
+        const struct move_partition *part = &survey->plan.partitions[i];
+        if (!part->is_fixed) {
+            (void)parts_add(&movable, &cli->arena, part->topic, part->partition);
+        }
+    }
+    survey->held = held_among(cli, &movable);
+    for (int32_t i = 0, next = 0; next < survey->held.count; i++) {
+        struct move_partition *part = &survey->plan.partitions[i];
+        const struct part *held = &survey->held.items[next];
+        if (held->partition == part->partition && slice_eq(held->topic, part->topic)) {
+            part->is_fixed = true;
+            next++;
+        }
+    }
+}
+
 static void add_partitions(struct cli *cli, const struct survey_choice *choice,
                            const struct wire_describe_cluster_response *brokers,
                            const struct wire_list_partition_reassignments_response *moves,
@@ -245,6 +266,11 @@ void survey_take(struct cli *cli, const struct survey_choice *choice, struct sur
         limit_to_drain(out);
     } else {
         name_absent(cli, brokers, &out->plan);
+    }
+    /* As for the balancer, a lost replica is replaced also during a hold. */
+    if (!choice->only_adds &&
+        (choice->drained == SURVEY_NOBODY || is_serving(brokers, choice->drained))) {
+        keep_held(cli, out);
     }
 }
 

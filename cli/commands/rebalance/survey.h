@@ -30,6 +30,7 @@ struct survey {
     struct move_space *spaces;
     struct survey_disks *disks;
     struct parts moving; /* moves under way; the plan has where they end */
+    struct parts held;   /* stay only because they are on hold (held.h) */
 };
 
 /* Reads the cluster. What makes no sense ends the command. */

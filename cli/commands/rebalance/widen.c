@@ -111,6 +111,6 @@ void widen_carry_out(struct cli *cli, const struct widening *plan, int64_t rate)
             }
         }
     }
-    carry_out(cli, &ordered,
-              (struct carry_options){REASSIGNMENTS_MAY_RESIZE, rate, .only_adds = true});
+    (void)carry_out(cli, &ordered,
+                    (struct carry_options){REASSIGNMENTS_MAY_RESIZE, rate, .only_adds = true});
 }
