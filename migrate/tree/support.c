@@ -133,7 +133,8 @@ void migrate_find_stricter(struct migrate_findings *findings, struct slice name,
          "a remote caller gets the series that name topics, groups or users only with "
          "craft.http.metrics.token or a certificate"},
         {SETTINGS_PROVIDERS, true, "config providers",
-         "the stored ones keep working, but cannot be changed. Define new ones in the node's file"},
+         "the stored ones cannot be changed, and work only with param.allowed.paths or "
+         "param.allowlist.pattern. Define new ones in the node's file"},
     };
     const char *setting = arena_str(&findings->arena, name);
     bool is_empty = value.len == 0 && !slice_is_null(value); /* null: Kafka hides it */

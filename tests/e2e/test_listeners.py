@@ -16,6 +16,7 @@ MAP = "listener.security.protocol.map"
 OVERRIDES = "max.connections.per.ip.overrides"
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 DIRS = "org.apache.kafka.common.config.provider.DirectoryConfigProvider"
+ALLOWED_PATHS = "config.providers.dir.param.allowed.paths"
 Changes = dict[str, str | None]
 
 
@@ -138,7 +139,7 @@ def what_a_broker_cannot_do_is_refused_wherever_it_is_sent() -> None:
         node = add_node(at, 2, "broker", quorum, ports, {
             MAP: protocols(**known), "sasl.enabled.mechanisms": "PLAIN",
             jaas: f'{PLAIN} user_alice="x";', "config.providers": "dir",
-            "config.providers.dir.class": DIRS})
+            "config.providers.dir.class": DIRS, ALLOWED_PATHS: at.dir})
         for each in at.nodes:
             each.wait_for_line("unfenced")
         more = listeners(**ports, NEW=free_port())
@@ -312,7 +313,8 @@ def a_node_that_cannot_apply_its_stored_settings_is_repaired() -> None:
     with site("repair") as at:
         http = free_port()
         node, ports = combined(at, {"craft.http.listener": f"127.0.0.1:{http}",
-                                    "config.providers": "dir", "config.providers.dir.class": DIRS})
+                                    "config.providers": "dir", "config.providers.dir.class": DIRS,
+                                    ALLOWED_PATHS: at.dir})
         with open(at.dir + "/path", "w") as file:
             file.write(at.issue("own"))
         key = "listener.name.tls.ssl.keystore.location"

@@ -429,12 +429,14 @@ def a_restriction_is_refused_unless_it_is_named() -> None:
 
 
 @case
-def a_provider_still_works_that_an_admin_client_defined_in_a0872dd3() -> None:
+def a_provider_that_an_admin_client_defined_in_a0872dd3_works_once_the_file_limits_it() -> None:
     """The stored node has an EnvVarConfigProvider `e`, and the user `old` takes its password from
     it. Later releases refuse to define one."""
     jaas = "listener.name.sasl_plaintext.plain.sasl.jaas.config"
     users = f'{PLAIN} username="admin" password="admin-secret" user_admin="admin-secret"'
-    site = Site("stored-provider", "container")
+    site = Site("stored-provider", "container",
+                f"config.providers=e\nconfig.providers.e.class={PROVIDERS}.EnvVarConfigProvider\n"
+                "config.providers.e.param.allowlist.pattern=HIDDEN\n")
     site.env["HIDDEN"] = "hunter2"
     unpack("a0872dd3-provider", "data", f"{site.dir}/data")
     with site.running(), site.admin() as admin:
@@ -461,6 +463,10 @@ def an_admin_clients_placeholder_is_resolved_and_never_shown() -> None:
         assert there == missing and "Only a node's file" in there[1], (there, missing)
     with open(site.config, "a", encoding="utf-8") as file:
         file.writelines(f"{name}={value}\n" for name, value in provider.items())
+    with site.running(), site.admin() as admin:
+        assert alter(admin, BROKER, "1", change)[0] != 0, "the provider has no limit"
+    with open(site.config, "a", encoding="utf-8") as file:
+        file.write("config.providers.e.param.allowlist.pattern=HIDDEN|MISSING\n")
     with site.running(), site.admin() as admin:
         assert alter(admin, BROKER, "1", change) == (0, "")
         wait_for(lambda: site.admits("new", "hunter2"), 60, "the new user")

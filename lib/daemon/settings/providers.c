@@ -45,7 +45,8 @@ struct resolver {
     const char *jvm_options;
     struct provider providers[PROVIDERS_MAX];
     size_t count;
-    bool is_strict; /* a placeholder with an unknown alias is an error, not text */
+    bool
+        is_dynamic; /* for such values an unknown alias is an error, and a provider needs a limit */
     bool has_limits;
     struct map files; /* real path → struct map of key → value, of properties files */
     size_t read_bytes;
@@ -331,7 +332,7 @@ static bool next_placeholder(const struct resolver *r, struct slice *rest,
                              struct settings_placeholder *out)
 {
     while (settings_next_placeholder(rest, out)) {
-        if (r->is_strict || find_provider(r, out->alias) != NULL) {
+        if (r->is_dynamic || find_provider(r, out->alias) != NULL) {
             return true;
         }
     }
@@ -354,6 +355,11 @@ static enum err replace(struct resolver *r, const struct settings_placeholder *a
     if (p == NULL || p->class == NULL) {
         return REFUSE(why, SETTINGS_PROVIDERS ".%.*s.class does not name a supported provider",
                       SLICE_ARG(at->alias));
+    }
+    if (r->is_dynamic && p->path_count == 0 && p->names == NULL) {
+        return REFUSE(why,
+                      "a dynamic value needs " SETTINGS_PROVIDERS ".%s.param.%s in the node's file",
+                      p->alias, p->class->param);
     }
     TRY(p->class->get(r, p, at, &value, why));
     r->replaced_bytes += value.len;
@@ -491,7 +497,7 @@ enum err providers_resolve_dynamic(struct settings *s, const struct settings *gi
     struct resolver r = {.arena = &arena,
                          .system = &real_system,
                          .jvm_options = settings_str(given, JVM_OPTIONS_SETTING),
-                         .is_strict = true};
+                         .is_dynamic = true};
     struct settings_lines of_file = settings_lines_of(given, &arena);
     struct settings_lines lines = dynamic_lines(s, &arena);
     struct buf problem = {0};
@@ -561,9 +567,9 @@ static void reread_lines(struct resolver *r, const struct settings_lines *lines,
     struct buf ignored = {0};
     for (size_t i = 0; i < lines->count; i++) {
         const struct settings_line *line = &lines->items[i];
-        if (line->is_dynamic == r->is_strict && is_provided_store(line)) {
+        if (line->is_dynamic == r->is_dynamic && is_provided_store(line)) {
             reread_line(r, last_value(line, before), out, why);
-        } else if (line->is_dynamic == r->is_strict && has_row_prefix(line, "ssl.")) {
+        } else if (line->is_dynamic == r->is_dynamic && has_row_prefix(line, "ssl.")) {
             (void)!settings_set_line(out, line, &ignored); /* it was accepted before */
         }
     }
@@ -594,7 +600,7 @@ struct settings *providers_reread_stores(const struct settings *s, const struct 
     /* The file's values come first, because they must not use the providers of admin clients. */
     (void)!define_all(&r, &of_file, &ignored);
     reread_lines(&r, &lines, &earlier, out, why);
-    r.is_strict = true;
+    r.is_dynamic = true;
     (void)!define_all(&r, &dynamic, &ignored);
     reread_lines(&r, &lines, &earlier, out, why);
     buf_fini(&ignored);

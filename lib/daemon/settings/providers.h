@@ -52,7 +52,8 @@ enum err providers_resolve(struct settings_lines *lines, const struct providers_
  * The providers are those of the node's file, and those that an earlier release or Apache Kafka has
  * stored under other aliases. The latter are refused if the file limits one of its own by param.…,
  * because they would bypass the limit. Here every placeholder must have a provider: otherwise
- * deleting the provider would turn the placeholder into the password. A setting that cannot be
+ * deleting the provider would turn the placeholder into the password. And that provider must have a
+ * limit, or an admin client could use any file or variable of the node. A setting that cannot be
  * resolved gets the value that it has in `before`, the others are resolved all the same, and the
  * result is ERR_CONFIG.
  *

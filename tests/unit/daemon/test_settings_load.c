@@ -279,11 +279,13 @@ static void expect_dynamic(struct site *s, const char *text, const char *passwor
 START_TEST(an_admin_client_stays_within_the_files_limits)
 {
 #define PASSWORD "listener.name.a.ssl.key.password="
-#define OWN "config.providers=x\nconfig.providers.x.class=" CLASSES "EnvVarConfigProvider\n"
+#define UNLIMITED "config.providers=x\nconfig.providers.x.class=" CLASSES "EnvVarConfigProvider\n"
+#define OWN UNLIMITED "config.providers.x.param.allowlist.pattern=SECRET\n"
     struct site s;
     site_init(&s);
     ck_assert_int_eq(load(&s, ""), ERR_NONE);
     expect_dynamic(&s, OWN PASSWORD "${x:SECRET}", "hunter2", NULL);
+    expect_dynamic(&s, UNLIMITED PASSWORD "${x:SECRET}", NULL, "needs config.providers.x.param");
     expect_dynamic(&s, "metric.reporters=${x:SECRET}", NULL, NULL);
     expect_dynamic(&s, PASSWORD "${x:SECRET}", NULL, "config.providers.x.class does not name");
     expect_dynamic(&s, OWN "advertised.listeners=A://${x:SECRET}:1\n" PASSWORD "${x:SECRET}",
@@ -292,6 +294,15 @@ START_TEST(an_admin_client_stays_within_the_files_limits)
     ck_assert_int_eq(load(&s, ""), ERR_NONE);
     expect_dynamic(&s, OWN PASSWORD "${x:SECRET}", NULL, "does not allow");
     s.jvm_options = NULL;
+    ck_assert_int_eq(
+        load(&s, PROVIDERS "config.providers.d.param.allowed.paths=\n" PASSWORD "${e:SECRET}"),
+        ERR_NONE);
+    expect_dynamic(&s, PASSWORD "${e:KAFKA_RACK}", "hunter2",
+                   "needs config.providers.e.param.allowlist.pattern");
+    expect_dynamic(&s, PASSWORD "${f:secrets:key}", "hunter2",
+                   "needs config.providers.f.param.allowed.paths");
+    expect_dynamic(&s, PASSWORD "${d:.:secrets}", "hunter2",
+                   "needs config.providers.d.param.allowed.paths");
     ck_assert_int_eq(
         load(&s, PROVIDERS "config.providers.e.param.allowlist.pattern=KAFKA_.*\n" PASSWORD "old"),
         ERR_NONE);
