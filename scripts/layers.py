@@ -121,7 +121,8 @@ PUBLIC = {
     "lib/net": "net.h server/response.h "
                "client/tokens.h http/url.h http/http_request.h http/http_status.h "
                "http/http_rest.h http/libcurl.h loop/stalls.h server/failures.h "
-               "server/families.h server/pipeline.h server/pool.h client/rotation.h",
+               "server/families.h server/pipeline.h server/pool.h server/sessions.h "
+               "client/rotation.h",
     "lib/objects": "objects.h backend.h",
     "lib/remote": "remote.h",
     "lib/remote/upkeep": "verify.h rewrite.h notes.h",
@@ -138,7 +139,7 @@ PUBLIC = {
     "lib/daemon/settings": ["alter.h", "jvm_options.h", "limits.h", "loggers.h", "providers.h",
                             "settings_load.h", "trial.h"],
     "lib/daemon/format": ["format.h", "format_logs.h", "format_state.h"],
-    "lib/daemon/login": ["logins.h", "node_login.h"],
+    "lib/daemon/login": ["logins.h", "login_scram.h", "node_login.h"],
     "lib/daemon/front": ["door.h", "front.h", "groups_file.h", "query.h", "secure.h"],
     "lib/daemon/metrics": ["metrics.h"],
     "lib/daemon/http": ["pages.h", "quorum_report.h"],

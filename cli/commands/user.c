@@ -153,7 +153,8 @@ const struct cli_verb cli_user_remove = {
     .words = "NAME",
     .uses = CLI_USES_CONTROLLERS | CLI_DESTROYS,
     .about = "Removes a SCRAM user",
-    .more = "Open connections are not affected.",
+    .more = "Every node closes that user's connections, unless nodes authenticate as it there.\n"
+            "Its delegation tokens stay valid until you expire them.",
     .examples = "craft user remove alice {B}",
     .options = remove_options,
     .check = check,

@@ -45,7 +45,9 @@ const struct setting settings_server_rows[] = {
     ACTS("connections.max.idle.ms", LONG, "600000", NULL, READ_ONLY, NULL,
          "A connection without requests for this long is closed."),
     ACTS("connections.max.reauth.ms", LONG, "0", NULL, READ_ONLY, NULL,
-         "Clients must re-authenticate after this time; 0: never."),
+         "Clients must re-authenticate after this time; 0: never. If not set, users of LDAP are "
+         "asked to "
+         "every hour."),
     KNOWN("control.plane.listener.name", STRING, NULL, NULL, READ_ONLY, NULL),
     ACTS("controlled.shutdown.enable", BOOLEAN, "true", NULL, READ_ONLY, NULL,
          "A stopping broker first moves leadership to other replicas."),

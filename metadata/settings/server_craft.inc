@@ -67,7 +67,8 @@
          "listener.name.https.ssl.…. Off if not set. /metrics names all topics and groups; see "
          "craft.http.metrics.token."),
     ACTS("craft.http.metrics.token", PASSWORD, NULL, NULL, READ_ONLY, NULL,
-         "The bearer token that /metrics requires. If not set, a node with an authorizer "
+         "The bearer token that /metrics requires. If not set, a node with an authorizer, or "
+         "whose listeners all authenticate their clients, "
          "withholds the series with names from remote callers without a certificate."),
     ACTS("craft.ignored.settings", LIST, "", NULL, READ_ONLY, NULL,
          "Unsupported settings, and system properties of KAFKA_OPTS, to ignore instead of "

@@ -99,7 +99,7 @@ external:
 # Names of the console besides those of the brokers' Service, such as that of an Ingress.
 consoleHosts: []
 
-# A Secret whose key `token` /metrics requires. With saslSecret and without this, a scrape lacks the
+# A Secret whose key `token` /metrics requires. With tlsSecret and without this, a scrape lacks the
 # series that name topics and groups.
 metricsSecret: ""
 

@@ -61,10 +61,10 @@ def with_pages(name: str, scheme: str = "http", **settings: object) -> Guarded:
 
 
 @contextmanager
-def with_remote_broker() -> Iterator[tuple[Guarded, Guarded, threading.Event]]:
+def with_remote_broker(**settings: str) -> Iterator[tuple[Guarded, Guarded, threading.Event]]:
     """A combined node, and a broker that reaches its controller only while the event is set."""
     quick = {"broker_session_timeout_ms": "3000", "broker_heartbeat_interval_ms": "500"}
-    informed = with_pages("informed", **quick)
+    informed = with_pages("informed", **quick, **settings)
     remote = with_pages("cut-off", process_roles="broker", node_id=2, **quick)
     relay = ByteRelay(informed.controller_port)
     for node in informed, remote:

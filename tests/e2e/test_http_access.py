@@ -16,7 +16,7 @@ import registry
 from batches import batch
 from console_client import Browser, craft, with_pages, with_remote_broker
 from guarded import Guarded, Session, password_of
-from lib import BIN, DIR, Error, case, fresh_dir, main, scrape, wait_for
+from lib import BIN, DIR, Error, case, free_port, fresh_dir, main, scrape, wait_for
 from probes import STILL, Names, Scene
 from queues import Queue
 
@@ -129,6 +129,28 @@ def a_token_closes_the_metrics_and_nothing_else() -> None:
             said = node.refuses()
             assert "craft.http.metrics.token must" in said, said
             assert "two words" not in said
+
+
+@case
+def without_an_authorizer_names_are_withheld_unless_a_listener_is_open() -> None:
+    keys = authority("listeners")
+    node = with_pages("no-authorizer", authorizer_class_name=None,
+                      ssl_keystore_location=f"{keys}/broker.pem",
+                      ssl_truststore_location=f"{keys}/ca.pem")
+    protocols = node.settings["listener.security.protocol.map"]
+    with node:
+        node.create_topic("hidden")
+        craft(node, "produce", "hidden", typed="one\n")
+        node.settings["listeners"] += f",MORE://127.0.0.1:{free_port()}"
+        for protocol, auth, is_open in (("SSL", "required", False), ("SSL", "requested", True),
+                                        ("PLAINTEXT", "required", True)):
+            node.restart({"listener.security.protocol.map": f"{protocols},MORE:{protocol}",
+                          "ssl.client.auth": auth})
+            scraper = Browser(node)
+            wait_for(lambda: scraper.send("/metrics") == OK and "hidden" in scraper.text, 60, "it")
+            scraper.source = "127.0.0.2"
+            assert scraper.send("/metrics") == OK
+            assert ("hidden" in scraper.text) == is_open, (protocol, auth)
 
 
 @case

@@ -140,6 +140,38 @@ def a_directory_that_hangs_or_is_down_delays_nobody_else() -> None:
         assert "LDAP" not in craft(node, "doctor")
 
 
+def authenticate_again(connection: Connection, user: str, password: str) -> int:
+    """A node allows that once a second."""
+    wait_for(lambda: not connection.call("SaslHandshake", 1, Mechanism="PLAIN")["ErrorCode"], 30,
+             "another handshake")
+    return int(connection.call("SaslAuthenticate", 2,
+                               AuthBytes=f"\0{user}\0{password}".encode())["ErrorCode"])
+
+
+@case
+def a_session_lasts_an_hour_and_outlasts_an_outage() -> None:
+    """Each re-authentication has another password, for which no result is cached."""
+    def lifetime_ms(connection: Connection) -> int:
+        return int(connection.answer("SaslAuthenticate", 2)["SessionLifetimeMs"])
+    with site("sessions") as (node, slapd):
+        refused, kept, renamed = sessions = [begin(node.port, "reports") for _ in range(3)]
+        assert set(map(lifetime_ms, sessions)) == {3600 * 1000}
+        assert lifetime_ms(begin(node.port, "alice")) == 0
+        assert authenticate_again(refused, "reports", "disabled") == REFUSED
+        assert not refused.socket.recv(1)
+        slapd.process.send_signal(signal.SIGSTOP)
+        os.waitpid(slapd.process.pid, os.WUNTRACED)
+        assert authenticate_again(kept, "reports", "while it hangs") == ACCEPTED
+        slapd.kill()
+        assert authenticate_again(kept, "reports", "while it is down") == ACCEPTED
+        assert kept.call("Metadata", 12, Topics=[])["Brokers"]
+        assert authenticate_again(renamed, "billing", "while it is down") == REFUSED
+        assert authenticate(node, "reports", "while it is down") == CLOSED
+        slapd.start()
+        node.restart({"connections.max.reauth.ms": 0})
+        assert lifetime_ms(begin(node.port, "reports")) == 0
+
+
 @case
 def the_next_server_is_tried_and_then_preferred() -> None:
     with site("failover") as (node, slapd), socket.create_server(("127.0.0.1", 0)) as silent:

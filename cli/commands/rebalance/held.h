@@ -6,8 +6,9 @@
 #include "cli/client/cluster.h"
 #include "cli/client/parts.h"
 
-/* Returns those of the sorted `parts` that are on hold, or the command ends. While the whole archive
- * is, or too many partitions are to list them, these are all partitions of tiered topics. */
+/* Returns those of the sorted `parts` that are on hold, or the command ends. While the whole
+ * archive is, or too many partitions are to list them, these are all partitions of tiered topics.
+ */
 struct parts held_among(struct cli *cli, const struct parts *parts);
 
 #endif

@@ -10,6 +10,7 @@
 #include "daemon/front/door.h"
 #include "daemon/front/groups_file.h"
 #include "daemon/front/query.h"
+#include "daemon/front/revoke.h"
 #include "daemon/login/logins.h"
 #include "daemon/front/secure.h"
 
@@ -31,6 +32,7 @@ struct daemon_front_options {
 struct daemon_front {
     struct daemon_secure *secure;
     struct daemon_logins *logins;
+    struct daemon_revoker *revoker; /* its owner gives it each new image of `users` */
     struct daemon_door door;
     struct daemon_queries queries;
     struct daemon_groups_file *groups_file;

@@ -529,6 +529,35 @@ bool daemon_secure_is_plaintext(const struct daemon_secure *secure)
     return true;
 }
 
+static bool authenticates(const struct daemon_secure *secure, const struct side *side)
+{
+    struct source source = source_of(side, ssl_settings(secure));
+    const char *auth = side->tls == NULL ? NULL : setting(&source, "ssl.client.auth");
+    return source.has_logins || (auth != NULL && strcasecmp(auth, "required") == 0);
+}
+
+bool daemon_secure_authenticates_all(const struct daemon_secure *secure)
+{
+    bool has_listener = false;
+    LIST_EACH(node, &secure->sides)
+    {
+        const struct side *side = LIST_ENTRY(node, struct side, link);
+        if (!side->is_released && !side->is_pages && side->which == TLS_SERVER) {
+            if (!authenticates(secure, side)) {
+                return false;
+            }
+            has_listener = true;
+        }
+    }
+    return has_listener;
+}
+
+struct slice daemon_secure_own_user(const struct daemon_secure *secure, const char *listener)
+{
+    const struct side *side = find_in_use(secure, listener, TLS_CLIENT);
+    return side == NULL || side->logins == NULL ? SLICE_NULL : slice_str(side->logins->login->user);
+}
+
 static void release(struct side *side)
 {
     if (side != NULL) {

@@ -81,6 +81,12 @@ int64_t daemon_secure_expiry_ms(const struct daemon_secure *secure);
 /* Does the node neither listen nor connect with TLS or SASL? Its HTTP listener does not count. */
 bool daemon_secure_is_plaintext(const struct daemon_secure *secure);
 
+/* Does it have other listeners than that of HTTP, and does each require SASL or a certificate? */
+bool daemon_secure_authenticates_all(const struct daemon_secure *secure);
+
+/* The SASL user as whom this node dials listeners of that name; null: none. */
+struct slice daemon_secure_own_user(const struct daemon_secure *secure, const char *listener);
+
 /* Why certificate files that have changed are not in use, or null. A restart would fail on them, or
  * use them. Valid until the loop turns. */
 struct slice daemon_secure_refusal(const struct daemon_secure *secure);

@@ -141,12 +141,15 @@ static const struct metric withheld[] = {
      "1 if this scrape lacks the series that name topics, groups or clients."},
 };
 
-/* ACLs hide names from strangers, so the metrics do too. A token that is set has been checked. */
+/* ACLs or authentication hide names from strangers, so the metrics do too. A token that is set has
+ * been checked. */
 static bool may_see_names(const struct daemon_pages *pages, const struct net_http_request *req)
 {
     struct buf principal = {0};
-    bool may = !pages->may_stop.has_authorizer || pages->token != NULL ||
-               net_http_is_from_loopback(req) || net_http_principal(req, &principal);
+    bool is_closed =
+        pages->may_stop.has_authorizer || daemon_secure_authenticates_all(pages->options.secure);
+    bool may = !is_closed || pages->token != NULL || net_http_is_from_loopback(req) ||
+               net_http_principal(req, &principal);
     buf_fini(&principal);
     return may;
 }

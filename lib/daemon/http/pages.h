@@ -2,7 +2,8 @@
  * and stops it. On a listener of their own, craft.http.listener, which is off unless it is set:
  * "HOST:PORT" or "http://HOST:PORT", and with TLS "https://HOST:PORT". With
  * craft.http.metrics.token, /metrics requires that bearer token. Without it, a node that has an
- * authorizer shows the series with names only to a local caller, or to one with a certificate. */
+ * authorizer, or whose listeners all authenticate, shows the series with names only to a local
+ * caller, or to one with a certificate. */
 #ifndef DAEMON_PAGES_H
 #define DAEMON_PAGES_H
 

@@ -6,6 +6,7 @@
 #include "base/grow.h"
 #include "base/system.h"
 #include "base/text.h"
+#include "metadata/security/users.h"
 #include "security/sasl/scram_user.h"
 #include "security/sasl/secret.h"
 
@@ -16,6 +17,11 @@ struct login_scram_user {
     struct slice name;
     struct scram_credential credential;
 };
+
+int8_t login_scram_code(enum sasl_mechanism mechanism)
+{
+    return mechanism == SASL_SCRAM_SHA_256 ? METADATA_SCRAM_SHA_256 : METADATA_SCRAM_SHA_512;
+}
 
 bool login_scram_is_from_jaas(const struct settings *settings, const char *listener)
 {

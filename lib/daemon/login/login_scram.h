@@ -17,6 +17,9 @@ struct login_scram {
     uint8_t decoy_key[SASL_RANDOM_BYTES]; /* see struct sasl_directory */
 };
 
+/* The mechanism's number in the metadata. */
+int8_t login_scram_code(enum sasl_mechanism mechanism);
+
 /* Whether the listener takes its SCRAM users from its JAAS entry. */
 bool login_scram_is_from_jaas(const struct settings *settings, const char *listener);
 

@@ -25,6 +25,17 @@ const char *login_value(const struct login_place *at, const char *name)
     return value != NULL ? value : settings_listener_str(at->settings, at->listener, name);
 }
 
+bool login_is_set(const struct login_place *at, const char *name)
+{
+    struct arena arena = {0};
+    bool is_set = settings_is_set(at->settings, name) ||
+                  settings_listener_is_set(at->settings, at->listener, name) ||
+                  settings_listener_is_set(at->settings, at->listener,
+                                           of_mechanism(&arena, at->mechanism, name));
+    arena_fini(&arena);
+    return is_set;
+}
+
 int64_t login_long(const struct login_place *at, const char *name)
 {
     return strtoll(login_value(at, name), NULL, 10);

@@ -15,6 +15,7 @@ struct login_place {
 
 /* NULL: not set. Borrowed from the settings. */
 const char *login_value(const struct login_place *at, const char *name);
+bool login_is_set(const struct login_place *at, const char *name);
 int64_t login_long(const struct login_place *at, const char *name);
 bool login_bool(const struct login_place *at, const char *name);
 

@@ -18,6 +18,8 @@
 #include "security/sasl/secret.h"
 #include "security/sasl/token.h"
 
+enum { LDAP_SESSION_MS = 3600 * 1000 };
+
 struct listener_login {
     struct list link;
     struct daemon_logins *all;
@@ -71,11 +73,6 @@ static void begin_check(void *arg, struct sasl_check *check)
     login_ldap_check(l->ldap, check);
 }
 
-static int8_t stored_mechanism(enum sasl_mechanism mechanism)
-{
-    return mechanism == SASL_SCRAM_SHA_256 ? METADATA_SCRAM_SHA_256 : METADATA_SCRAM_SHA_512;
-}
-
 static bool scram(void *arg, enum sasl_mechanism mechanism, struct slice user,
                   struct scram_credential *out)
 {
@@ -85,7 +82,7 @@ static bool scram(void *arg, enum sasl_mechanism mechanism, struct slice user,
     }
     const struct metadata_image *image = image_of(l);
     const struct metadata_scram *found =
-        image == NULL ? NULL : metadata_scram(image, user, stored_mechanism(mechanism));
+        image == NULL ? NULL : metadata_scram(image, user, login_scram_code(mechanism));
     if (found == NULL || found->record.stored_key.len != scram_key_len(mechanism)) {
         return false;
     }
@@ -175,6 +172,7 @@ static enum err add_mechanism(struct listener_login *l, const char *name, struct
         if (l->ldap == NULL) {
             TRY(login_ldap_new(&at, options->loop, options->log, &l->ldap, why));
         }
+        rules->advised_ms = login_is_set(&at, "connections.max.reauth.ms") ? 0 : LDAP_SESSION_MS;
     } else if (at.mechanism == SASL_OAUTHBEARER) {
         struct login_issuer_options issuer = {options->loop, options->log, !l->all->running};
         TRY(login_issuer_read(&l->issuer, &issuer, &at, &l->arena, why));

@@ -16,8 +16,20 @@ void sasl_gate_fini(struct sasl_gate *gate)
 {
     sasl_server_free(gate->server);
     mem_free(gate->principal);
+    mem_free(gate->token_id);
     gate->server = NULL;
     gate->principal = NULL;
+    gate->token_id = NULL;
+}
+
+struct sasl_identity sasl_gate_identity(const struct sasl_gate *gate)
+{
+    if (gate->server != NULL && !slice_is_null(sasl_server_identity(gate->server)->principal)) {
+        return *sasl_server_identity(gate->server);
+    }
+    return (struct sasl_identity){.principal = slice_str(gate->principal),
+                                  .by_token = gate->by_token,
+                                  .token_id = slice_str(gate->token_id)};
 }
 
 /* ---- where to ---- */
@@ -133,6 +145,11 @@ static int64_t begin_session(struct sasl_gate *gate, const struct sasl_identity 
     gate->ends = left_ms != INT64_MAX;
     gate->begun_ms = now.now_ms;
     gate->ends_ms = gate->ends ? now.now_ms + min_i64(left_ms, INT64_MAX - now.now_ms) : 0;
+    if (!gate->ends && who->by_check && gate->rules->advised_ms > 0) {
+        gate->ends = true;
+        gate->ends_ms = INT64_MAX;
+        return gate->rules->advised_ms;
+    }
     return gate->ends ? left_ms : 0;
 }
 
@@ -147,6 +164,8 @@ static struct sasl_gate_answer finish(struct sasl_gate *gate, struct sasl_moment
     mem_free(gate->principal);
     gate->principal = slice_dup_str(who->principal);
     gate->by_token = who->by_token;
+    mem_free(gate->token_id);
+    gate->token_id = who->by_token ? slice_dup_str(who->token_id) : NULL;
     gate->state = GATE_OPEN;
     sasl_server_free(gate->server);
     gate->server = NULL;

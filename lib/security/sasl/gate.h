@@ -32,6 +32,9 @@
  * connection, before the end or after it, once a second at most: by the same mechanism, as the same
  * principal. Where logins last for ever there are no new ones.
  *
+ * An advised lifetime is told in the same way, but ends nothing: a request's version does not show
+ * whether its client can authenticate again, and one that is disconnected may lose records.
+ *
  * Memory. Until it is logged in, a frame may have sasl.server.max.receive.size bytes. */
 #ifndef SECURITY_SASL_GATE_H
 #define SECURITY_SASL_GATE_H
@@ -45,6 +48,7 @@ struct sasl_rules {
     enum sasl_mechanism mechanisms[SASL_MECHANISMS]; /* offered, in the order of the setting */
     int count;
     int64_t reauth_ms[SASL_MECHANISMS]; /* by mechanism: a login is good for so long; 0: for ever */
+    int64_t advised_ms; /* for a checked password in place of "for ever", not enforced; 0: none */
 };
 
 bool sasl_rules_offer(const struct sasl_rules *rules, enum sasl_mechanism mechanism);
@@ -66,6 +70,7 @@ struct sasl_gate {
     struct sasl_server *server;    /* the exchange under way, or NULL */
     enum sasl_gate_state before;   /* GATE_WAITS: */
     char *principal;               /* "User:alice"; NULL: nobody has logged in yet */
+    char *token_id;                /* with by_token */
     bool has_seen_frame;
     bool by_token;    /* with a delegation token */
     bool ends;        /* the session does, at ends_ms */
@@ -87,6 +92,10 @@ static inline bool sasl_gate_is_open(const struct sasl_gate *gate)
 {
     return gate->state == GATE_OPEN;
 }
+
+/* Whom the exchange under way has named, else who has authenticated, without `expires_ms`. The
+ * principal is null if there is neither. Borrowed until the next step. */
+struct sasl_identity sasl_gate_identity(const struct sasl_gate *gate);
 
 /* Must see each frame before sasl_gate_takes_bare(). Clients of Kafka 0.9, and Sarama before
  * 1.46.1, begin Kerberos without a handshake. */

@@ -77,6 +77,7 @@ static void find_token(struct sasl_server *server, struct slice id, int64_t now_
         .principal = arena_dup(&server->arena, token.owner),
         .expires_ms = token.expires_ms,
         .by_token = true,
+        .token_id = arena_dup(&server->arena, id),
     };
 }
 

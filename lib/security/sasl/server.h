@@ -19,6 +19,8 @@ struct sasl_identity {
     struct slice principal; /* "User:alice" */
     int64_t expires_ms;     /* the proof is good until then, since 1970; 0: for ever */
     bool by_token;          /* a delegation token: may not ask for others */
+    bool by_check;          /* a password that an external service checks */
+    struct slice token_id;  /* of that token */
 };
 
 /* A delegation token as a login sees it. */
@@ -102,7 +104,11 @@ bool sasl_server_needs_check(const struct sasl_server *server, struct slice toke
 void sasl_server_check(struct sasl_server *server, struct slice token,
                        void (*done)(void *arg, enum err result), void *arg);
 
-/* After SASL_DONE. Borrowed from the server. */
+/* Accepts the user of a check that is pending, or has ended with BUSY. `done` is not called. */
+void sasl_server_waive_check(struct sasl_server *server);
+
+/* Proved after SASL_DONE; before, SCRAM has the known user or token that was named. Borrowed from
+ * the server. */
 const struct sasl_identity *sasl_server_identity(const struct sasl_server *server);
 
 /* After SASL_REFUSED: a sentence for the client, which says nothing of the cause, and the cause for

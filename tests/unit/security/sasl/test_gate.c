@@ -66,6 +66,45 @@ static struct sasl_gate_answer log_in(struct fixture *f)
     return answer;
 }
 
+static void accept_check(void *arg, struct sasl_check *check)
+{
+    (void)arg;
+    sasl_check_complete(check, ERR_NONE, SLICE_NULL);
+}
+
+static void expect_accepted(void *arg, enum err result)
+{
+    (void)arg;
+    ck_assert_int_eq(result, ERR_NONE);
+}
+
+static void expect_lifetime(bool is_set)
+{
+    enum { ADVISED_MS = 2 * REAUTH_MS };
+    static const char token[] = "\0of-ldap\0secret";
+    struct fixture f;
+    begin(&f, is_set ? REAUTH_MS : 0);
+    f.rules.advised_ms = ADVISED_MS;
+    f.rules.directory.begin_check = accept_check;
+    ck_assert_int_eq(shake(&f, 1, "PLAIN"), ERR_NONE);
+    struct sasl_server *server = sasl_gate_lend(&f.gate);
+    sasl_server_check(server, slice_of(token, sizeof token - 1), expect_accepted, NULL);
+    struct sasl_gate_answer answer =
+        sasl_gate_take_back(&f.gate, server, SASL_DONE, (struct sasl_moment){START_MS, WALL_MS});
+    ck_assert_int_eq(answer.lifetime_ms, is_set ? REAUTH_MS : ADVISED_MS);
+    f.now_ms += ADVISED_MS;
+    ck_assert_int_eq(ask(&f, WIRE_API_METADATA), is_set ? SASL_WAY_OUT : SASL_WAY_ON);
+    ck_assert_int_eq(ask(&f, WIRE_API_SASL_HANDSHAKE), SASL_WAY_HANDSHAKE);
+    end(&f);
+}
+
+START_TEST(an_advised_lifetime_ends_nothing_and_a_set_one_does)
+{
+    expect_lifetime(false);
+    expect_lifetime(true);
+}
+END_TEST
+
 START_TEST(versions_may_be_asked_for_once)
 {
     struct fixture f;
@@ -274,4 +313,5 @@ UNIT_MAIN("gate", versions_may_be_asked_for_once, nothing_else_is_served_before_
           a_wrong_password_shuts_the_gate, old_clients_send_bare_tokens,
           a_login_for_ever_is_not_repeated, a_session_ends_unless_it_is_renewed,
           a_new_login_keeps_principal_and_mechanism, a_session_is_no_longer_than_what_proved_it,
-          a_session_of_nearly_the_longest_time_has_not_ended)
+          a_session_of_nearly_the_longest_time_has_not_ended,
+          an_advised_lifetime_ends_nothing_and_a_set_one_does)
