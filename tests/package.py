@@ -147,7 +147,7 @@ class FirstCluster:
         """What the console shows; the broker that coordinates the group knows it."""
         for address in self.pages()[:3]:
             for found in get(address, "/console/groups")["groups"]:
-                offsets = found["offsets"]
+                offsets = [row for row in found["offsets"] if row[2] is not None]
                 if found["id"] == group and offsets and None not in [row[3] for row in offsets]:
                     return sum(int(row[3]) - int(row[2]) for row in offsets)
         return None

@@ -6,9 +6,11 @@
 #include "broker/link/peers.h"
 
 enum {
+    CURRENT_MS = 400, /* less than the page's shortest pause between two requests */
     FRESH_MS = 4000,
     STALE_MS = 20000, /* such a response is from an earlier visit, and is not shown */
     ANSWER_MS = 5000,
+    WAITERS_MAX = 256,
     LIST_GROUPS_VERSION = 4,  /* with states */
     OFFSET_FETCH_VERSION = 8, /* of many groups at once */
 };
@@ -19,6 +21,8 @@ struct far_broker {
     int32_t id;
     struct net_call *call; /* NULL: nothing is being asked */
     int64_t asked_ms;      /* −1: never */
+    int64_t listed_ms;     /* when `next_groups` came, and the offsets were requested */
+    bool has_failed;       /* its last query */
     struct net_kept *next_groups_kept;
     const struct wire_list_groups_response *next_groups;
     struct net_kept *groups_kept;
@@ -26,12 +30,34 @@ struct far_broker {
     struct far_answer answer;
 };
 
+struct far_waiter {
+    far_groups_done *done;
+    void *arg;
+    struct net_http_request *req;
+};
+
 struct far_groups {
     const struct broker *broker;
     struct broker_peers *peers;
     struct broker_log_ends *ends;
     struct map brokers; /* struct far_broker */
+    struct far_waiter waiters[WAITERS_MAX];
+    size_t waiter_count;
 };
+
+static void release_waiters(struct far_groups *far)
+{
+    size_t at = 0;
+    for (const struct far_broker *b; (b = map_next(&far->brokers, &at)) != NULL;) {
+        if (b->call != NULL && !b->has_failed) {
+            return;
+        }
+    }
+    while (far->waiter_count > 0) {
+        struct far_waiter waiter = far->waiters[--far->waiter_count];
+        waiter.done(waiter.arg, waiter.req);
+    }
+}
 
 static void forget(struct far_broker *b)
 {
@@ -54,6 +80,13 @@ static void start_over(struct far_broker *b)
     forget(b);
 }
 
+static void fail(struct far_broker *b)
+{
+    b->has_failed = true;
+    forget(b);
+    release_waiters(b->far);
+}
+
 /* Asks; a broker that is not there has nothing to tell. */
 static void call(struct far_broker *b, int16_t api, int16_t version, const void *request,
                  net_call_done *done)
@@ -66,7 +99,7 @@ static void call(struct far_broker *b, int16_t api, int16_t version, const void 
                                                         .done = done,
                                                         .arg = b});
     if (b->call == NULL) {
-        forget(b);
+        fail(b);
     }
 }
 
@@ -103,7 +136,7 @@ static void on_offsets(void *arg, enum err e, const void *response, struct net_r
     struct far_broker *b = arg;
     b->call = NULL;
     if (e != ERR_NONE) {
-        forget(b);
+        fail(b);
         return;
     }
     net_kept_free(b->groups_kept);
@@ -111,8 +144,10 @@ static void on_offsets(void *arg, enum err e, const void *response, struct net_r
     b->groups_kept = b->next_groups_kept;
     b->next_groups_kept = NULL;
     b->offsets_kept = net_response_take(raw);
-    b->answer = (struct far_answer){b->id, b->next_groups, response};
+    b->answer = (struct far_answer){b->id, b->next_groups, response, b->listed_ms};
+    b->has_failed = false;
     watch_ends(b);
+    release_waiters(b->far);
 }
 
 static void on_groups(void *arg, enum err e, const void *response, struct net_response *raw)
@@ -121,9 +156,10 @@ static void on_groups(void *arg, enum err e, const void *response, struct net_re
     const struct wire_list_groups_response *groups = response;
     b->call = NULL;
     if (e != ERR_NONE || groups->error_code != 0) {
-        forget(b);
+        fail(b);
         return;
     }
+    b->listed_ms = net_now_ms(b->far->broker->loop);
     b->next_groups = groups;
     b->next_groups_kept = net_response_take(raw);
     struct arena arena = {0};
@@ -168,29 +204,61 @@ static struct far_broker *get(struct far_groups *far, int32_t id)
 void far_groups_forget(struct far_groups *far, int32_t broker)
 {
     start_over(get(far, broker));
+    release_waiters(far);
 }
 
-bool far_groups_next(struct far_groups *far, size_t *at, struct far_answer *out)
+static struct far_broker *next_broker(struct far_groups *far, size_t *at)
 {
     struct metadata_iter it = metadata_brokers(far->broker->image);
     size_t i = 0;
     for (const struct metadata_broker *known; (known = metadata_broker_next(&it)) != NULL; i++) {
-        if (i < *at || known->id == far->broker->id || known->fenced) {
-            continue;
+        if (i >= *at && known->id != far->broker->id && !known->fenced) {
+            *at = i + 1;
+            return get(far, known->id);
         }
-        struct far_broker *b = get(far, known->id);
+    }
+    return NULL;
+}
+
+/* No query begins while callers wait, since overlapping ones could keep them waiting for ever. */
+static void ask_due(struct far_groups *far, int64_t age_max_ms)
+{
+    size_t at = 0;
+    for (struct far_broker *b; far->waiter_count == 0 && (b = next_broker(far, &at)) != NULL;) {
         int64_t age_ms = b->asked_ms < 0 ? INT64_MAX : net_now_ms(far->broker->loop) - b->asked_ms;
         if (age_ms >= STALE_MS) {
             start_over(b);
         }
-        if (b->call == NULL && age_ms >= FRESH_MS) {
+        if (b->call == NULL && age_ms >= age_max_ms) {
             ask(b);
         }
-        *out = b->answer;
-        *at = i + 1;
-        return true;
     }
-    return false;
+}
+
+void far_groups_refresh(struct far_groups *far)
+{
+    ask_due(far, FRESH_MS);
+}
+
+bool far_groups_await(struct far_groups *far, far_groups_done *done, void *arg,
+                      struct net_http_request *req)
+{
+    if (far->waiter_count == WAITERS_MAX) {
+        return false;
+    }
+    ask_due(far, CURRENT_MS);
+    far->waiters[far->waiter_count++] = (struct far_waiter){done, arg, req};
+    release_waiters(far);
+    return true;
+}
+
+bool far_groups_next(struct far_groups *far, size_t *at, struct far_answer *out)
+{
+    const struct far_broker *b = next_broker(far, at);
+    if (b != NULL) {
+        *out = b->answer;
+    }
+    return b != NULL;
 }
 
 /* ---- life ---- */

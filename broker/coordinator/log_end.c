@@ -28,6 +28,15 @@ void log_end_note(struct log_end *end, int64_t offset, int64_t now_ms)
     end->samples[end->count++] = (struct log_end_sample){offset, now_ms, now_ms};
 }
 
+int64_t log_end_at(const struct log_end *end, int64_t ms)
+{
+    int count = end->count;
+    while (count > 0 && end->samples[count - 1].first_ms > ms) {
+        count--;
+    }
+    return count == 0 ? -1 : end->samples[count - 1].offset;
+}
+
 double log_end_age_s(const struct log_end *end, int64_t offset, int64_t now_ms)
 {
     ASSERT(end->count > 0);
@@ -39,7 +48,9 @@ double log_end_age_s(const struct log_end *end, int64_t offset, int64_t now_ms)
         return 0;
     }
     const struct log_mark *mark = log_marks_find(&end->marks, offset);
-    if (mark != NULL && mark->state != LOG_MARK_UNKNOWN) {
+    bool is_outdated = mark != NULL && mark->offset < offset && mark->state == LOG_MARK_RECORD &&
+                       next > 0 && mark->written_ms < end->samples[next - 1].last_ms;
+    if (mark != NULL && mark->state != LOG_MARK_UNKNOWN && !is_outdated) {
         return mark->state == LOG_MARK_RECORD ? (double)max_i64(now_ms - mark->written_ms, 0) / 1000
                                               : 0;
     }

@@ -60,8 +60,12 @@ struct log_end {
 
 void log_end_note(struct log_end *end, int64_t offset, int64_t now_ms);
 
+/* The newest end that was known at that time; −1: none. */
+int64_t log_end_at(const struct log_end *end, int64_t ms);
+
 /* The age of the next record at or after `offset`; 0: there is none. Without a mark, records are
- * taken to have come evenly between two samples. `count` must not be 0. */
+ * taken to have come evenly between two samples. So they are if the mark is that of a lower offset,
+ * and a sample shows that the record came later. `count` must not be 0. */
 double log_end_age_s(const struct log_end *end, int64_t offset, int64_t now_ms);
 
 /* The records that a group can still read, by health_lag(); −1: `offset` is beyond the end of the

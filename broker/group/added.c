@@ -142,8 +142,7 @@ static void apply_growth(struct group_shard *shard, const struct group_growth *g
     for (struct group *g; (g = map_next(&shard->groups, &at)) != NULL;) {
         struct group_topic *topic = map_get(&g->topics, known->name);
         /* Consumers that choose their own partitions may never read the added ones. */
-        bool had_members = g->type != GROUP_TYPE_CLASSIC || !slice_is_null(g->protocol_type);
-        if (topic != NULL && had_members && (!is_past || was_missed(g, topic, growth))) {
+        if (topic != NULL && group_had_members(g) && (!is_past || was_missed(g, topic, growth))) {
             note_added(shard, topic, growth->from);
         }
     }

@@ -95,6 +95,12 @@ static inline const struct group_type *group_type_of(const struct group *g)
     return g->shard->types[g->type];
 }
 
+/* Or has. Consumers that choose their own partitions commit without joining. */
+static inline bool group_had_members(const struct group *g)
+{
+    return g->type != GROUP_TYPE_CLASSIC || !slice_is_null(g->protocol_type);
+}
+
 /* As ListGroups names it. */
 const char *group_listed_state(const struct group *g);
 

@@ -13,18 +13,19 @@ static const char *note(const struct evaluation *e, const char *what, int32_t co
 
 static void check_group(const struct evaluation *e, const struct health_group *group)
 {
-    bool is_behind = group->lag_ms >= HEALTH_GROUP_LAG_MS;
+    int64_t waited_ms = max_i64(group->lag_ms, group->uncommitted_ms);
+    bool is_behind = waited_ms >= HEALTH_GROUP_LAG_MS;
     bool is_unknown = group->lag == 0 && group->uncommitted + group->unknown + group->beyond > 0;
-    struct health_finding *f =
-        health_add(e->report, HEALTH_GROUP, arena_str(e->arena, group->id), "%s%s%s%s%s",
-                   is_unknown ? "lag unknown"
-                              : arena_printf(e->arena, "%" PRId64 " records behind", group->lag),
-                   is_behind ? arena_printf(e->arena, ", some for over %" PRId64 " minutes",
-                                            group->lag_ms / 60000)
-                             : "",
-                   note(e, "assigned, but no commit", group->uncommitted),
-                   note(e, "no end offset", group->unknown),
-                   note(e, "offset beyond the log's end", group->beyond));
+    struct health_finding *f = health_add(
+        e->report, HEALTH_GROUP, arena_str(e->arena, group->id), "%s%s%s%s%s",
+        is_unknown ? "lag unknown"
+                   : arena_printf(e->arena, "%" PRId64 " records behind", group->lag),
+        is_behind ? arena_printf(e->arena, ", %s for over %" PRId64 " minutes",
+                                 is_unknown ? "but records have waited" : "some", waited_ms / 60000)
+                  : "",
+        note(e, "records, but no commit", group->uncommitted),
+        note(e, "no end offset", group->unknown),
+        note(e, "offset beyond the log's end", group->beyond));
     if (group->beyond > 0) {
         health_warn(f, "group_beyond_end", HEALTH_NOBODY,
                     "its consumers will start by auto.offset.reset, or skip the records up to "
@@ -52,6 +53,12 @@ static void check_group(const struct evaluation *e, const struct health_group *g
                                  "its producer commit or abort",
                                  group->blocked_in));
         health_advise(e->report, "find that producer", HINT("txn list"));
+    } else if (is_behind && group->lag_ms < HEALTH_GROUP_LAG_MS) {
+        health_warn(f, "group_stuck", HEALTH_NOBODY,
+                    "a consumer may be stuck on its first record there: look at its log. If it "
+                    "began at the end of the log, this ends when it commits the next record");
+        health_advise(e->report, "see the partitions and their members",
+                      HINT("group describe", .names = {group->id}));
     } else if (is_behind) {
         health_warn(f, "group_slow", HEALTH_NOBODY, "its consumers do not keep up: add some");
         health_advise(e->report, "or see which one stalls",

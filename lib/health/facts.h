@@ -97,9 +97,12 @@ struct health_group {
     int64_t lag;          /* records */
     int64_t lag_ms;       /* the oldest of them has waited for at least this long */
     /* Partitions that `lag` leaves out. */
-    int32_t uncommitted; /* assigned to a member, with records but without a commit */
+    int32_t uncommitted; /* with records but without a commit, if it has had members */
     int32_t unknown;     /* the end of the log is not known */
     int32_t beyond;      /* the committed offset is beyond the end of the log */
+    /* The age of the oldest record in the `uncommitted` ones; 0 if the group has no commit at all,
+     * since some consumers never commit. */
+    int64_t uncommitted_ms;
     /* NULL, or a partition in which an old open transaction is ahead of the group. */
     const char *blocked_in;
 };
@@ -136,7 +139,7 @@ struct health_facts {
     struct health_mirror *mirrors;
     size_t mirror_count;
 
-    struct health_leases leases; /* only if the survey is about a node's stop */
+    struct health_leases leases;
 
     /* A survey leaves these to its caller. */
     int64_t expected_partitions; /* by another source, since Apache Kafka does not count them */

@@ -52,7 +52,7 @@ NO_COMMAND = {
 # Their only command shows details and changes nothing. commands_that_only_look_run() runs it.
 ONLY_LOOKS = {"fenced_running": "broker list", "controller_silent": "quorum status",
               "out_of_sync": "topic describe --under-replicated",
-              "group_beyond_end": "group describe"}
+              "group_beyond_end": "group describe", "group_stuck": "group describe"}
 ODD_GROUPS = ["old payroll", "-payroll", "--if-exists", "it's \"payroll\"", "pay*", "pay\\roll",
               "tmp$(touch PASTED)`touch PASTED`; touch PASTED", "payroll\r\x1b[2K\nFAILED %s'"]
 
@@ -166,7 +166,7 @@ def a_missing_commit_and_an_open_transaction_are_named(cluster: Cluster) -> None
                        "enable.auto.commit": False, "auto.offset.reset": "earliest"})
     member.subscribe([topic])
     wait_for(lambda: member.poll(1), DEADLINE_S, "a record")
-    assert finding(group) == "lag unknown; assigned, but no commit in 1 partition"
+    assert finding(group) == "lag unknown; records, but no commit in 1 partition"
     top = at(cluster, "top", "--interval", "1")[0]
     assert re.search(rf"^{group} +1 +- +\S+ +1$", top, re.M), top
     member.commit(offsets=[TopicPartition(topic, 0, 10)], asynchronous=False)

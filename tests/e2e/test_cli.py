@@ -730,7 +730,8 @@ def groups_are_shown(cluster):
     assert "state Stable" in text and "LAG" in text and member in text, text
     consumer.close()
     shown = json_at(cluster, "group", "describe", group)
-    assert shown["state"] == "Empty" and not shown["members"] and len(shown["offsets"]) == 1
+    assert shown["state"] == "Empty" and not shown["members"]
+    assert [row["offset"] for row in shown["offsets"]] == [4, None], shown
     table = rows(at(cluster, "group", "describe", group, "--format", "tsv")[0])
     assert table[0]["lag"] == "6" and table[0]["memberId"] == "", table
 

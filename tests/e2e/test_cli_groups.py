@@ -36,7 +36,8 @@ def planned(cluster, group, *words):
 
 def offsets_of(cluster, group):
     return {row["partition"]: row["offset"]
-            for row in json_at(cluster, "group", "describe", group)["offsets"]}
+            for row in json_at(cluster, "group", "describe", group)["offsets"]
+            if row["offset"] is not None}
 
 
 @case

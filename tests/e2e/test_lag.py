@@ -97,6 +97,51 @@ def lag_is_what_a_group_can_still_read(cluster: Cluster) -> None:
     assert [of_exporter[group] for group in ("deleted", "done", "emptied")] == [6, 1, 8]
 
 
+@case
+def a_partition_without_a_commit_counts_if_the_group_should_read_it(cluster: Cluster) -> None:
+    topic = new_topic(cluster, "skipped", 3, replicas=2)
+    produce_all(cluster, topic, [{"value": b"x", "partition": 0, "timestamp": ago_ms(2)}] +
+                [{"value": b"x", "partition": 2, "timestamp": ago_ms(2)}] * 700)
+    members = {group: Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group,
+                                "enable.auto.commit": False, "auto.offset.reset": "earliest"})
+               for group in ("stuck", "dead", "never")}
+    for member in members.values():
+        member.subscribe([topic])
+    for group, member in members.items():
+        wait_for(lambda: member.poll(1), 60, "a record")
+        if group != "never":
+            member.commit(offsets=[TopicPartition(topic, 0, 1)], asynchronous=False)
+    members.pop("dead").close()
+    commit(cluster, "chooser", topic, 1)
+    wanted = {"stuck": "group_stuck", "dead": "group_idle", "never": None, "chooser": None}
+
+    def in_doctor() -> dict[str, str | None]:
+        return {row["target"]: row["kind"] or None for row in json_at(cluster, "doctor")
+                if row["target"] in wanted}
+
+    def in_console(name: str) -> set[str]:
+        findings = json.loads(http_get(cluster.node(name), "/console/health")[1])["findings"]
+        return {row["target"] for row in findings if row["target"] in wanted}
+    assert in_doctor() == wanted, in_doctor()
+    [(_, advised)] = printed_steps(cluster.bootstrap,
+                                   await_finding(cluster.bootstrap, "group_stuck", "stuck"))
+    assert "unknown in 1 partition with records but no commit" in paste(advised).stderr
+    for group in "dead", "chooser":
+        out, err = at(cluster, "group", "describe", group, "--format", "json")
+        assert [(row["offset"], row["logEndOffset"], row["lag"]) for row in
+                json.loads(out)["offsets"]] == [(1, 1, 0), (None, 0, None), (None, 700, None)], out
+        assert ("no commit" in err) == (group == "dead"), err
+    top = at(cluster, "top", "--interval", "1")[0]
+    assert re.search(r"^dead +0 +- +\S+ +1$", top, re.M), top
+    for name in cluster.brokers:
+        wait_for(lambda: in_console(name) == {"stuck", "dead"}, 30, f"the findings on {name}")
+    members["stuck"].commit(offsets=[TopicPartition(topic, 2, 700)], asynchronous=False)
+    assert in_doctor()["stuck"] is None
+    for member in members.values():
+        member.close()
+    at(cluster, "group", "delete", *wanted)
+
+
 main(needs_nodes=True, controllers=1, brokers=2, overrides=[
     "craft.http.listener=127.0.0.1:0", "offsets.topic.num.partitions=2",
     "transaction.state.log.num.partitions=1", *tiers.settings(tiers.new_store())])

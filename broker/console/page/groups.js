@@ -2,7 +2,8 @@
 import { change, gone, keyOf } from "./api.js";
 import { address, brokerLink, button, confirmDelete, duration, fill, groupLink, h, note, number, partitionLink,
   section, stateBadge, tiles } from "./dom.js";
-import { getGroups, GROUPS_MISSING, LAG_COLUMN, lagSeconds, NO_COMMIT, ROW_LAG_COLUMN, showLag } from "./lag.js";
+import { addUnchosen, getGroups, GROUPS_MISSING, LAG_COLUMN, LAG_TIME_COLUMN, lagSeconds, NO_COMMIT, ROW_LAG_COLUMN, showLag }
+  from "./lag.js";
 import { getQueues, groupTotals, sharePartitions } from "./queues.js";
 import { resetOffsets } from "./reset.js";
 import { table } from "./table.js";
@@ -10,13 +11,12 @@ import { table } from "./table.js";
 const TRUNCATED = "A broker coordinates more groups than are listed here. Its own console shows them all.";
 
 export function groups() {
-  const list = table({ label: "Groups", empty: "", sort: ~4, columns: [
+  const list = table({ label: "Groups", empty: "", sort: ~5, columns: [
     { title: "Group", value: (g) => g.id, show: (g) => groupLink(g.id) },
     { title: "State", value: (g) => g.state, show: stateBadge },
     { title: "Kind", value: (g) => g.kind },
     { title: "Topics", value: (g) => [...new Set(g.offsets.map((one) => one.topic))].join(", ") },
-    LAG_COLUMN,
-    { title: "Lag in time", numeric: true, value: lagSeconds, format: duration }] });
+    LAG_COLUMN, LAG_TIME_COLUMN] });
   const omitted = note("");
   return {
     title: "Groups", elements: [h("h1", {}, "Groups"), omitted, list.element],
@@ -67,6 +67,9 @@ export function group([id], cluster) {
       [current] = all;
       const isQueue = current.kind === "share";
       const queues = isQueue ? await getQueues(now) : [];
+      if (!isQueue) {
+        await addUnchosen(current);
+      }
       fill(facts, tiles([["Kind", current.kind], ["State", stateBadge(current)], ["Members", number(current.members?.length)],
         ["Lag", showLag(current)],
         isQueue ? ["Oldest waiting", duration(groupTotals(current, queues).oldestSeconds)] : ["Lag in time", duration(lagSeconds(current))],

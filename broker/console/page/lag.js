@@ -2,8 +2,8 @@
  *
  * The broker reports the lag of committed offsets. A row whose lag is unknown has a `gap` that says
  * why, and a sum that lacks such a row is shown as "unknown" or "at least", never as a plain number. */
-import { attempt, chunks, EARLIEST, get, getTopics, keyOf, LATEST, mapLimited, offsetsAt, pause, post } from "./api.js";
-import { badge, number, sum } from "./dom.js";
+import { attempt, chunks, EARLIEST, get, getTopics, keyOf, LATEST, mapLimited, offsetsAt, post } from "./api.js";
+import { badge, duration, number, sum } from "./dom.js";
 
 export const GROUPS_MISSING = "Groups may be missing: a coordinator is offline, or has not responded yet.";
 export const NO_COMMIT = "no commit";
@@ -11,7 +11,7 @@ const NO_END = "no end offset";
 const BEYOND = "offset beyond the end";
 const NO_MEMBERS = "members unknown";
 const NO_OFFSETS = "offsets unknown";
-const COORDINATORS_MS = 300; /* in which the broker usually has the other coordinators' responses */
+const HEALTHY_S = 15; /* a group that keeps up commits every few seconds, so it is less behind */
 
 /* Sends `api` for some groups at a time to their coordinators. Returns the entries without an error
  * by group id, and the first `error`. */
@@ -88,22 +88,37 @@ const addMembers = (groups) => Promise.all(DESCRIPTIONS.map(async ([kind, api, f
 
 /* ---- offsets ---- */
 
-/* Adds a row for each assigned partition without a commit. It is a gap unless the log is empty. */
-async function addUncommitted(groups) {
+/* A row of the broker's response. One without a commit is a gap unless the log is empty. */
+const rowOf = ([topic, id, committed, end, lag]) => committed === null
+  ? { topic, id, end, gap: end === null ? NO_END : lag > 0 ? NO_COMMIT : undefined }
+  : { topic, id, committed, end, lag, gap: end === null ? NO_END : lag === null ? BEYOND : undefined };
+
+/* Adds the rows that a group lacks of `partitionsOf(group)`. Returns them, with `start` and `end`. */
+async function addRows(groups, partitionsOf, topics) {
   const rows = groups.flatMap((group) => {
-    const committed = new Set(group.offsets.map(keyOf));
-    const open = (group.members ?? []).flatMap(({ reads, assigned }) => reads ?? assigned)
-      .flatMap(([topic, ids]) => ids.map((id) => ({ topic, id }))).filter((row) => !committed.has(keyOf(row)));
+    const known = new Set(group.offsets.map(keyOf));
+    const open = partitionsOf(group).map(({ topic, id }) => ({ topic, id })).filter((row) => !known.has(keyOf(row)));
     group.offsets = group.offsets.concat(open);
     return open;
   });
   const keys = new Set(rows.map(keyOf));
-  const logs = keys.size === 0 ? [] : (await getTopics()).flatMap((t) => t.partitions).filter((p) => keys.has(keyOf(p)));
+  const logs = keys.size === 0 ? [] : (topics ?? await getTopics()).flatMap((t) => t.partitions).filter((p) => keys.has(keyOf(p)));
   const { value: [starts, ends] = [] } = await attempt(Promise.all([EARLIEST, LATEST].map((at) => offsetsAt(logs, at))));
-  for (const row of rows) {
-    row.end = ends?.get(keyOf(row));
-    row.gap = starts?.get(keyOf(row)) >= row.end ? undefined : NO_COMMIT;
-  }
+  return rows.map((row) => Object.assign(row, { start: starts?.get(keyOf(row)), end: ends?.get(keyOf(row)) }));
+}
+
+/* The broker leaves out the topics in which a group has no commit at all. */
+async function addAssigned(groups) {
+  const rows = await addRows(groups, ({ members = [] }) => members.flatMap(({ reads, assigned }) => reads ?? assigned)
+    .flatMap(([topic, ids]) => ids.map((id) => ({ topic, id }))));
+  rows.forEach((row) => row.gap = row.start >= row.end ? undefined : NO_COMMIT);
+}
+
+/* For consumers that choose their own partitions: the others of their topics, which are no gaps. */
+export async function addUnchosen(group) {
+  const names = new Set(group.offsets.filter(({ committed }) => committed !== undefined).map(({ topic }) => topic));
+  const topics = (await getTopics()).filter(({ name }) => names.has(name));
+  await addRows([group], () => topics.flatMap(({ partitions }) => partitions), topics);
 }
 
 /* `committed` is the start offset. */
@@ -128,18 +143,16 @@ export const lagOf = (group, rows = group.offsets) => ({
 /* The groups that are `wanted`, each with `offsets`, `lag` and `gaps`. `missing`: the list lacks the
  * groups of a coordinator. `pending`: the broker is about to learn more. */
 export async function getGroups(wanted = () => true) {
-  const first = await get("groups");
-  const { groups, waits, truncated } = first.waits > 0 ? await pause(COORDINATORS_MS).then(() => get("groups")) : first;
+  const { groups, waits, truncated } = await get("groups");
   const all = groups.filter(wanted).map((group) => ({ ...group, members: group.state === "Empty" ? [] : undefined,
-    offsets: group.offsets.map(([topic, id, committed, end, lag]) =>
-      ({ topic, id, committed, end, lag, gap: end === null ? NO_END : lag === null ? BEYOND : undefined })) }));
+    offsets: group.offsets.map(rowOf) }));
   const consumers = all.filter(({ kind }) => kind !== "share");
   await Promise.all([addShareOffsets(all.filter(({ kind }) => kind === "share")),
-    addMembers(all.filter(({ members }) => members === undefined)).then(() => addUncommitted(consumers))]);
+    addMembers(all.filter(({ members }) => members === undefined)).then(() => addAssigned(consumers))]);
   consumers.forEach((group) => group.gap = group.members === undefined ? NO_MEMBERS : undefined);
   all.forEach((group) => Object.assign(group, lagOf(group)));
   return Object.assign(all, { truncated, missing: waits > 0,
-    pending: first.waits > 0 || all.some(({ gaps }) => gaps.includes(NO_END)) });
+    pending: waits > 0 || all.some(({ gaps }) => gaps.includes(NO_END)) });
 }
 
 /* ---- how it is shown ---- */
@@ -155,6 +168,15 @@ export function showLag(group) {
 /* Undefined if a partition that is left out may have an older record. */
 export const lagSeconds = (group) =>
   group.kind === "share" || group.gaps.length > 0 || hasNoCommit(group) ? undefined : group.lagSeconds;
+
+/* Groups are ranked by time, since a busy one that keeps up may be more records behind than one that
+ * is stuck. A lag of unknown age ranks between the two. Records decide among equals. */
+export function lagRank(group) {
+  const isUnknown = lagSeconds(group) === undefined && LAG_COLUMN.value(group) > 0;
+  return Math.max(group.lagSeconds, isUnknown ? HEALTHY_S : 0) + 1 - 1 / (1 + LAG_COLUMN.value(group));
+}
+
+export const LAG_TIME_COLUMN = { title: "Lag in time", numeric: true, value: lagRank, show: (g) => duration(lagSeconds(g)) };
 
 /* For tables of groups. An unknown lag sorts above the same known one. */
 export const LAG_COLUMN = { title: "Lag", numeric: true, value: (g) => g.lag + (g.gaps.length > 0) / 2, show: showLag };

@@ -273,6 +273,12 @@ void group_add_lags(struct cli *cli, struct group *group)
     query_places(cli, &places);
 }
 
+bool group_offset_lacks_commit(const struct group_offset *offset)
+{
+    return offset->committed < 0 && offset->log_end >= 0 &&
+           offset->written_ms != WIRE_TIME_NO_RECORD;
+}
+
 /* ---- the logs ---- */
 
 /* Offsets of the partitions that groups read, sorted. */
@@ -292,16 +298,16 @@ static const struct part *find_part(const struct parts *parts, const struct grou
                : bsearch(&key, parts->items, (size_t)parts->count, sizeof key, parts_compare);
 }
 
-/* Each partition once and sorted, with the lowest offset that a group has committed. */
+/* Each partition once and sorted, with the lowest offset from which a group has to read. */
 static struct parts partitions_of(const struct entry *entries, int32_t count, struct arena *arena)
 {
     struct parts parts = {0};
     for (int32_t g = 0; g < count; g++) {
         for (int32_t i = 0; i < entries[g].group.offset_count; i++) {
             const struct group_offset *offset = &entries[g].group.offsets[i];
-            if (offset->committed >= 0 || offset->member != NULL) {
+            if (offset->committed >= 0 || group_divides_topics(&entries[g].group)) {
                 parts_add(&parts, arena, offset->topic, offset->partition)->offset =
-                    offset->committed >= 0 ? offset->committed : INT64_MAX;
+                    max_i64(offset->committed, 0);
             }
         }
     }
@@ -317,12 +323,26 @@ static struct parts partitions_of(const struct entry *entries, int32_t count, st
     return parts;
 }
 
+/* Gets the metadata of the groups' topics, and adds the partitions that lack a commit. */
+static enum err query_topics(struct cli *cli, struct entry *entries, int32_t count)
+{
+    struct parts read = partitions_of(entries, count, &cli->arena);
+    if (read.count > 0) {
+        TRY(cluster_refresh(cli, parts_topics(&read, &cli->arena), read.count));
+    }
+    for (int32_t i = 0; i < count; i++) {
+        if (entries[i].group.offset_count > 0 && group_divides_topics(&entries[i].group)) {
+            group_add_uncommitted(cli, &entries[i].group);
+        }
+    }
+    return ERR_NONE;
+}
+
 static enum err query_logs(struct cli *cli, struct parts *read, struct positions *out)
 {
     if (read->count == 0) {
         return ERR_NONE;
     }
-    TRY(cluster_refresh(cli, parts_topics(read, &cli->arena), read->count));
     for (int32_t i = 0; i < read->count; i++) {
         const struct part *part = &read->items[i];
         enum err why = ERR_NONE;
@@ -367,10 +387,11 @@ static enum err add_age(struct health_group *figures, const struct group_offset 
     }
     TRY(young->error);
     int64_t old_below = young->offset < 0 ? offset->log_end : young->offset;
+    int64_t *waited_ms = offset->committed < 0 ? &figures->uncommitted_ms : &figures->lag_ms;
     if (offset->written_ms >= 0) {
-        figures->lag_ms = max_i64(figures->lag_ms, positions->lags->now_ms - offset->written_ms);
-    } else if (offset->log_end - offset->lag < old_below) { /* Apache Kafka reports no times */
-        figures->lag_ms = max_i64(figures->lag_ms, HEALTH_GROUP_LAG_MS);
+        *waited_ms = max_i64(*waited_ms, positions->lags->now_ms - offset->written_ms);
+    } else if (offset->lag > 0 && offset->log_end - offset->lag < old_below) {
+        *waited_ms = max_i64(*waited_ms, HEALTH_GROUP_LAG_MS); /* Apache Kafka reports no times */
     }
     const struct part *stable = find_part(&positions->stable, offset);
     if (offset->committed <= stable->offset &&
@@ -383,15 +404,15 @@ static enum err add_age(struct health_group *figures, const struct group_offset 
 static enum err add_partition(struct health_group *figures, const struct group_offset *offset,
                               const struct positions *positions)
 {
-    if (offset->committed < 0) {
-        figures->uncommitted += offset->member != NULL && offset->written_ms != WIRE_TIME_NO_RECORD;
-        return ERR_NONE;
-    }
     const struct part *end = find_part(&positions->ends, offset);
     TRY(end == NULL ? ERR_NONE : end->error);
     const struct health_facts *facts = positions->lags->facts;
     bool runs_at_source = figures->member_count == 0 && facts != NULL &&
                           health_offset_is_mirrored(facts, figures->id, offset->topic);
+    if (end != NULL && offset->committed < 0) {
+        figures->uncommitted += group_offset_lacks_commit(offset);
+        return runs_at_source ? ERR_NONE : add_age(figures, offset, positions);
+    }
     if (end != NULL && offset->committed > end->offset) {
         figures->beyond += !runs_at_source;
     } else if (end == NULL || offset->lag < 0) {
@@ -409,11 +430,18 @@ static struct group_lag lag_of(const struct entry *entry, const struct positions
     struct group_lag lag = {
         .figures = {.id = entry->listing->name, .member_count = group->member_count},
         .failure = entry->failure};
+    bool has_committed = false;
     for (int32_t i = 0; i < group->offset_count; i++) {
-        enum err e = add_partition(&lag.figures, &group->offsets[i], positions);
-        lag.committed += max_i64(group->offsets[i].committed, 0);
+        const struct group_offset *offset = &group->offsets[i];
+        if (offset->committed < 0 && !group_divides_topics(group)) {
+            continue;
+        }
+        enum err e = add_partition(&lag.figures, offset, positions);
+        has_committed |= offset->committed >= 0;
+        lag.committed += max_i64(offset->committed, 0);
         lag.failure = e == ERR_NONE || lag.failure != NULL ? lag.failure : err_text(e);
     }
+    lag.figures.uncommitted_ms = has_committed ? lag.figures.uncommitted_ms : 0;
     return lag;
 }
 
@@ -440,10 +468,11 @@ void group_lags_of(struct cli *cli, const struct group_list *list, struct group_
         }
         has_timed_out |= err_class(e) == ERR_CLASS_RETRY;
     }
+    enum err e = query_topics(cli, entries, lags->count);
     struct parts read = partitions_of(entries, lags->count, &cli->arena);
     struct positions positions = {.lags = lags, .arena = &cli->arena};
     struct places places = {0};
-    enum err e = query_logs(cli, &read, &positions);
+    e = e == ERR_NONE ? query_logs(cli, &read, &positions) : e;
     for (int32_t i = 0; i < lags->count; i++) {
         entries[i].failure = e == ERR_NONE ? entries[i].failure : failure_of(cli, e);
         add_ends(&entries[i].group, &positions.ends);

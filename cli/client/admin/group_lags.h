@@ -27,4 +27,7 @@ void group_lags_of(struct cli *cli, const struct group_list *list, struct group_
  * beyond the end of its log. A share group keeps the lag that its coordinator has reported. */
 void group_add_lags(struct cli *cli, struct group *group);
 
+/* After group_add_lags(): the partition has records, but no commit. */
+bool group_offset_lacks_commit(const struct group_offset *offset);
+
 #endif

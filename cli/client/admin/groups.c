@@ -177,6 +177,34 @@ static void sort_offsets(struct group *group)
     }
 }
 
+bool group_divides_topics(const struct group *group)
+{
+    return !group_is_share(group) && group->protocol_type.len > 0;
+}
+
+/* Returns the partition's row among the first `sorted_count`, or appends one without a commit. */
+static struct group_offset *row_of(struct group *group, int32_t sorted_count, struct slice topic,
+                                   int32_t partition, struct arena *arena)
+{
+    struct group_offset row = {.topic = topic,
+                               .partition = partition,
+                               .committed = -1,
+                               .leader_epoch = -1,
+                               .log_end = -1,
+                               .lag = -1,
+                               .metadata = SLICE_NULL};
+    struct group_offset *found =
+        sorted_count == 0
+            ? NULL
+            : bsearch(&row, group->offsets, (size_t)sorted_count, sizeof row, parts_compare);
+    if (found == NULL) {
+        group->offsets = GROW(arena, group->offsets, group->offset_count);
+        found = &group->offsets[group->offset_count++];
+        *found = row;
+    }
+    return found;
+}
+
 /* A partition that a member was given has its row already if an offset was committed. */
 void group_add_assigned(struct group *group, struct arena *arena)
 {
@@ -185,24 +213,28 @@ void group_add_assigned(struct group *group, struct arena *arena)
     for (int32_t m = 0; m < group->member_count; m++) {
         const struct parts *assigned = &group->members[m].assigned;
         for (int32_t i = 0; i < assigned->count; i++) {
-            struct group_offset row = {.topic = assigned->items[i].topic,
-                                       .partition = assigned->items[i].partition,
-                                       .committed = -1,
-                                       .leader_epoch = -1,
-                                       .log_end = -1,
-                                       .lag = -1,
-                                       .metadata = SLICE_NULL};
-            struct group_offset *found =
-                committed_count == 0 ? NULL
-                                     : bsearch(&row, group->offsets, (size_t)committed_count,
-                                               sizeof row, parts_compare);
-            if (found == NULL) {
-                group->offsets = GROW(arena, group->offsets, group->offset_count);
-                found = &group->offsets[group->offset_count++];
-                *found = row;
-            }
-            found->member = &group->members[m];
+            const struct part *part = &assigned->items[i];
+            row_of(group, committed_count, part->topic, part->partition, arena)->member =
+                &group->members[m];
         }
+    }
+    sort_offsets(group);
+}
+
+void group_add_uncommitted(struct cli *cli, struct group *group)
+{
+    int32_t count = group->offset_count;
+    const struct wire_metadata_response_topics *done = NULL;
+    for (int32_t i = 0; i < count; i++) {
+        struct slice name = group->offsets[i].topic;
+        const struct wire_metadata_response_topics *topic = cluster_find(cli, name);
+        if (topic == NULL || topic == done || group->offsets[i].committed < 0) {
+            continue;
+        }
+        for (int32_t k = 0; k < topic->partitions_count; k++) {
+            row_of(group, count, name, topic->partitions[k].partition_index, &cli->arena);
+        }
+        done = topic;
     }
     sort_offsets(group);
 }
@@ -226,8 +258,7 @@ enum err group_add_offsets(struct cli *cli, struct group *group)
     return ERR_NONE;
 }
 
-/* Learns who leads the partitions of the group. */
-static enum err find_leaders(struct cli *cli, const struct group *group)
+enum err group_refresh_topics(struct cli *cli, const struct group *group)
 {
     struct slice *topics = ARENA_ARRAY(&cli->arena, (size_t)group->offset_count + 1, struct slice);
     int32_t count = 0;
@@ -246,7 +277,7 @@ enum err group_add_log_ends(struct cli *cli, struct group *group)
     enum err why;
     struct group_offset **led =
         ARENA_ARRAY(&cli->arena, (size_t)group->offset_count + 1, struct group_offset *);
-    TRY(find_leaders(cli, group));
+    TRY(group_refresh_topics(cli, group));
     for (int32_t i = 0; i < group->offset_count; i++) {
         struct group_offset *offset = &group->offsets[i];
         offset->log_end = -1;

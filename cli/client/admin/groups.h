@@ -15,7 +15,7 @@ struct group_member {
     int32_t epoch;         /* −1: of a classic group */
 };
 
-/* A partition that the group has committed an offset of, or that a member consumes. */
+/* A partition that the group has committed an offset of, or that it may be expected to consume. */
 struct group_offset {
     struct slice topic;
     int32_t partition;
@@ -61,10 +61,20 @@ enum err group_describe(struct cli *cli, struct slice name, struct group *out) M
 
 bool group_is_share(const struct group *group);
 
+/* Has it had members, which divide whole topics among them? Consumers that choose their own
+ * partitions only commit, and those of a share group do not commit. */
+bool group_divides_topics(const struct group *group);
+
 /* Adds offsets: what is committed and what members have, and where logs end, with the lag as
  * Apache Kafka's tools count it. group_lags.h has craft's. */
 enum err group_add_offsets(struct cli *cli, struct group *group) MUST_USE;
 enum err group_add_log_ends(struct cli *cli, struct group *group) MUST_USE;
+
+/* Gets the metadata of the topics in `offsets`. */
+enum err group_refresh_topics(struct cli *cli, const struct group *group) MUST_USE;
+
+/* Adds the missing partitions of each topic in `offsets` that has a commit, by cli->metadata. */
+void group_add_uncommitted(struct cli *cli, struct group *group);
 
 /* These are the steps of the above, for a caller that queries several groups at once. The last one
  * sorts `offsets`, which GROW() has built, and adds the assigned partitions without a commit. */

@@ -168,6 +168,10 @@ static void describe(struct cli *cli)
     if (e == ERR_NONE && slice_eq_str(group.state, "Dead") && group.offset_count == 0) {
         e = ERR_GROUP_ID_NOT_FOUND;
     }
+    if (e == ERR_NONE && !group_is_share(&group)) {
+        e = group_refresh_topics(cli, &group);
+        group_add_uncommitted(cli, &group);
+    }
     if (e == ERR_NONE) {
         e = group_add_log_ends(cli, &group);
     }
@@ -176,12 +180,18 @@ static void describe(struct cli *cli)
         ask_fail(cli, name, e);
     }
     group_add_lags(cli, &group);
+    int32_t uncommitted = 0;
     for (int32_t i = 0; i < group.offset_count; i++) {
         const struct group_offset *row = &group.offsets[i];
+        uncommitted += group_offset_lacks_commit(row);
         if (row->log_end >= 0 && row->committed > row->log_end) {
             cli_say(cli, "the offset in %.*s-%" PRId32 " is beyond the end of the log",
                     SLICE_ARG(row->topic), row->partition);
         }
+    }
+    if (uncommitted > 0 && group_divides_topics(&group)) {
+        cli_say(cli, "the lag is unknown in %" PRId32 " partition%s with records but no commit",
+                uncommitted, uncommitted == 1 ? "" : "s");
     }
     print(cli, &group);
 }

@@ -120,7 +120,36 @@ START_TEST(an_offset_is_beyond_the_end_only_if_it_was_committed_before_the_look)
 }
 END_TEST
 
-UNIT_MAIN("log_end", an_offset_is_beyond_the_end_only_if_it_was_committed_before_the_look,
+START_TEST(an_end_is_known_from_its_first_sample_on)
+{
+    struct log_end end = {0};
+    log_end_note(&end, 100, 10);
+    log_end_note(&end, 100, 20);
+    log_end_note(&end, 200, 30);
+    ck_assert_int_eq(log_end_at(&end, 9), -1);
+    ck_assert_int_eq(log_end_at(&end, 10), 100);
+    ck_assert_int_eq(log_end_at(&end, 29), 100);
+    ck_assert_int_eq(log_end_at(&end, 30), 200);
+}
+END_TEST
+
+START_TEST(a_group_that_keeps_up_does_not_get_the_age_of_a_stuck_one)
+{
+    struct log_end end = {0};
+    log_end_note(&end, 100, 0);
+    mark(&end, 10, WALL_MS - 500 * 1000);
+    mark(&end, 180, WALL_MS - 400 * 1000);
+    log_end_note(&end, 200, NOW_MS);
+    ck_assert(log_end_age_s(&end, 99, NOW_MS) == 500); /* no sample says otherwise */
+    ck_assert(log_end_age_s(&end, 149, NOW_MS) == 0.5);
+    ck_assert(log_end_age_s(&end, 180, NOW_MS) == 400); /* its own timestamp */
+    log_marks_fini(&end.marks);
+}
+END_TEST
+
+UNIT_MAIN("log_end", an_end_is_known_from_its_first_sample_on,
+          a_group_that_keeps_up_does_not_get_the_age_of_a_stuck_one,
+          an_offset_is_beyond_the_end_only_if_it_was_committed_before_the_look,
           timestamps_count_instead_of_samples, a_timestamp_is_read_again_if_its_record_may_be_gone,
           who_has_read_everything_is_not_behind, records_come_evenly_between_two_looks,
           before_the_first_look_it_is_at_least_as_old, a_long_time_fits,
