@@ -9,6 +9,7 @@ const PARTITION_MATCHES = 50; /* and at most in one */
 const RESPONSE_MATCHES = 200; /* the limit of messages.c */
 const FIRST_WINDOW = 2000; /* offsets, of a search backwards */
 const GROWTH = 4;
+const FOLLOW_OFFSETS = 50000; /* that one step of following searches at most, over all partitions */
 
 /* Where a range begins. `from` is newest, oldest, offset or time. A log that `isNew` began after the search. */
 function origin({ from, at }, { start, end, isNew }, offsetAtTime) {
@@ -87,11 +88,26 @@ async function* earlier(search, range, wanted) {
   }
 }
 
+/* Reads back from the log's end towards the range. If that finds `wanted` matches first, or has
+ * searched its share, the range skips the offsets in between, and forgets what it had. */
+async function* newest(search, range, wanted) {
+  if (range.problem || range.high === range.end) {
+    return;
+  }
+  const start = Math.max(range.high, range.start, range.end - Math.ceil(FOLLOW_OFFSETS / search.ranges.length));
+  const tail = { id: range.id, start, low: range.end, high: range.end, found: [] };
+  yield* earlier(search, tail, wanted);
+  const skipped = tail.low - range.high;
+  Object.assign(range, { high: tail.high, problem: tail.problem, undecoded: range.undecoded || tail.undecoded },
+    skipped > 0 ? { low: tail.low, found: tail.found, skipped: range.skipped + skipped }
+      : { found: [...range.found, ...tail.found] });
+}
+
 /* Adds a range for each partition that the query covers, and that has none yet. */
 export function addRanges({ topic, query, ranges }, partitions, isNew) {
   const known = new Set(ranges.map(({ id }) => id));
   partitions.filter(({ id }) => !known.has(id) && (query.partition === "" || id === Number(query.partition)))
-    .forEach(({ id, leader }) => ranges.push({ topic, id, leader, isNew, found: [] }));
+    .forEach(({ id, leader }) => ranges.push({ topic, id, leader, isNew, found: [], skipped: 0 }));
 }
 
 /* `query` is {from, at, scope, text, partition, uncommitted}. An empty text matches every message. */
@@ -101,13 +117,15 @@ export function newSearch({ name, uuid, partitions }, query, isNew = false) {
   return search;
 }
 
-/* Extends every range, "earlier" or "later", until it has more matches or reaches its log's end.
+/* Extends every range, "earlier" or "later", until it has more matches or reaches its log's end; or
+ * moves it to the "newest" matches.
  * `proceed()` is called between requests, and stops the step by returning false. */
 export async function step(search, direction, proceed) {
   await locate(search);
-  const wanted = Math.min(PARTITION_MATCHES, Math.ceil(STEP_MATCHES / search.ranges.length));
+  const wanted = Math.min(direction === "newest" ? RESPONSE_MATCHES : PARTITION_MATCHES,
+    Math.ceil(STEP_MATCHES / search.ranges.length));
   await mapLimited(search.ranges, async (range) => {
-    const requests = { earlier, later }[direction](search, range, wanted);
+    const requests = { earlier, later, newest }[direction](search, range, wanted);
     for (let done = false; !done && proceed();) {
       ({ done } = await requests.next().catch((error) => {
         range.problem = error.message;
