@@ -38,17 +38,32 @@ static const char *state_of(const struct metadata_broker *b)
     return b->in_controlled_shutdown ? "shutting down" : "serving";
 }
 
+/* Those for clients: the listener between brokers counts only if it is the only one. */
+static void put_addresses(struct buf *out, const struct broker *broker,
+                          const struct metadata_broker *b)
+{
+    struct arena arena = {0};
+    const char *comma = "";
+    buf_put_str(out, ",\"addresses\":[");
+    for (size_t i = 0; i < b->endpoints.count; i++) {
+        const struct metadata_endpoint *at = &b->endpoints.items[i];
+        if (b->endpoints.count == 1 || !slice_eq_str(at->name, broker->inter_broker_listener)) {
+            buf_put_str(out, comma);
+            metadata_quote(
+                out, slice_str(arena_printf(&arena, "%.*s:%u", SLICE_ARG(at->host), at->port)));
+            comma = ",";
+        }
+    }
+    buf_put_str(out, "]");
+    arena_fini(&arena);
+}
+
 /* `why`: with what made it so, which names who asked for it. */
 static void put_broker(struct buf *out, const struct broker *broker,
                        const struct metadata_broker *b, bool why)
 {
-    const struct metadata_endpoint *at =
-        metadata_endpoint_find(b->endpoints, slice_str(broker->inter_broker_listener));
     buf_printf(out, "{\"id\":%d,\"state\":\"%s\"", b->id, state_of(b));
-    if (at != NULL) {
-        put_text(out, "host", at->host);
-        buf_printf(out, ",\"port\":%u", at->port);
-    }
+    put_addresses(out, broker, b);
     put_text(out, "rack", b->rack);
     if (why) {
         put_since(out, &b->since);

@@ -5,7 +5,9 @@
  *     /console/history?broker=N
  *
  * A change has what it changed: "leader", "isr", "replicas" of a partition, "state" of a broker.
- * The first one may be the state of a snapshot, which has no reason. */
+ * One that concerns a reassignment has "move": "under way" or "started", with "adding" and
+ * "removing"; or "finished" or "cancelled". The first one may be the state of a snapshot, which has
+ * no reason. */
 #include "base/text.h"
 #include "net/http/http_request.h"
 #include "base/mem.h"
@@ -38,6 +40,9 @@ struct past {
     int64_t count;
     int64_t count_before; /* the transaction that is under way; −1: none is */
     struct buf why_not;
+    struct arena arena;
+    struct metadata_ids adding; /* by the reassignment that is under way; in the arena */
+    struct metadata_ids removing;
 };
 
 /* ---- one change ---- */
@@ -48,7 +53,56 @@ static void put_ids(struct buf *out, const char *name, struct metadata_ids ids)
     text_put_ids(out, ids.items, ids.count);
 }
 
-static bool put_partition(const struct past *past, const struct metadata_partition_record *p,
+static struct metadata_ids copy_ids(struct past *past, struct metadata_ids ids)
+{
+    int32_t *copy = ARENA_ARRAY(&past->arena, ids.count + 1, int32_t);
+    for (size_t i = 0; i < ids.count; i++) {
+        copy[i] = ids.items[i];
+    }
+    return (struct metadata_ids){copy, ids.count};
+}
+
+static size_t count_among(struct metadata_ids some, struct metadata_ids all)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < some.count; i++) {
+        count += metadata_ids_contain(all, some.items[i]);
+    }
+    return count;
+}
+
+/* False: no reassignment is under way. */
+static bool put_move(const struct past *past, const char *step, struct buf *out)
+{
+    if (past->adding.count + past->removing.count == 0) {
+        return false;
+    }
+    buf_printf(out, ",\"move\":\"%s\"", step);
+    put_ids(out, "adding", past->adding);
+    put_ids(out, "removing", past->removing);
+    return true;
+}
+
+static void put_move_change(struct past *past, const struct metadata_partition_change *change,
+                            struct buf *out)
+{
+    bool was_moving = past->adding.count + past->removing.count > 0;
+    bool is_at_target = change->has_replicas
+                            ? count_among(past->adding, change->replicas) == past->adding.count &&
+                                  count_among(past->removing, change->replicas) == 0
+                            : past->removing.count == 0;
+    if (change->has_adding_replicas) {
+        past->adding = copy_ids(past, change->adding_replicas);
+    }
+    if (change->has_removing_replicas) {
+        past->removing = copy_ids(past, change->removing_replicas);
+    }
+    if (!put_move(past, "started", out) && was_moving) {
+        buf_printf(out, ",\"move\":\"%s\"", is_at_target ? "finished" : "cancelled");
+    }
+}
+
+static bool put_partition(struct past *past, const struct metadata_partition_record *p,
                           struct buf *out)
 {
     if (past->is_broker || p->partition_id != past->id || !uuid_eq(p->topic_id, past->topic_id)) {
@@ -57,11 +111,14 @@ static bool put_partition(const struct past *past, const struct metadata_partiti
     buf_printf(out, ",\"leader\":%d", p->leader);
     put_ids(out, "isr", p->isr);
     put_ids(out, "replicas", p->replicas);
+    past->adding = copy_ids(past, p->adding_replicas);
+    past->removing = copy_ids(past, p->removing_replicas);
+    put_move(past, "under way", out);
     return true;
 }
 
-static bool put_partition_change(const struct past *past,
-                                 const struct metadata_partition_change *change, struct buf *out)
+static bool put_partition_change(struct past *past, const struct metadata_partition_change *change,
+                                 struct buf *out)
 {
     if (past->is_broker || change->partition_id != past->id ||
         !uuid_eq(change->topic_id, past->topic_id)) {
@@ -76,6 +133,9 @@ static bool put_partition_change(const struct past *past,
     if (change->has_replicas) {
         put_ids(out, "replicas", change->replicas);
     }
+    if (change->has_adding_replicas || change->has_removing_replicas) {
+        put_move_change(past, change, out);
+    }
     return true;
 }
 
@@ -88,7 +148,7 @@ static bool put_state(const struct past *past, int32_t id, const char *state, st
     return true;
 }
 
-static bool put_record(const struct past *past, const struct metadata_record *r, struct buf *out)
+static bool put_record(struct past *past, const struct metadata_record *r, struct buf *out)
 {
     const struct metadata_broker_registration_change *change = &r->broker_registration_change;
     const struct metadata_register_broker *broker = &r->register_broker;
@@ -252,6 +312,7 @@ static void free_past(struct past *past)
     }
     buf_fini(&past->dir);
     buf_fini(&past->why_not);
+    arena_fini(&past->arena);
     past->console->pasts--;
     mem_free(past);
 }

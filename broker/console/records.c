@@ -19,15 +19,6 @@ static bool is_text(struct slice s)
     return text_is_utf8(s);
 }
 
-static void put_hex(struct buf *out, struct slice s)
-{
-    buf_put_str(out, "\"");
-    for (size_t i = 0; i < s.len; i++) {
-        buf_printf(out, "%02x", s.data[i]);
-    }
-    buf_put_str(out, "\"");
-}
-
 static void put_members(struct buf *out, struct slice s, bool as_text, size_t bytes_max)
 {
     struct slice shown = slice_of(s.data, min_size(s.len, bytes_max / 4));
@@ -36,8 +27,9 @@ static void put_members(struct buf *out, struct slice s, bool as_text, size_t by
         buf_put_str(out, "\"text\":");
         metadata_quote(out, shown);
     } else {
-        buf_put_str(out, "\"hex\":");
-        put_hex(out, shown);
+        buf_put_str(out, "\"hex\":\"");
+        text_put_hex(out, shown);
+        buf_put_str(out, "\"");
     }
     if (shown.len < s.len) {
         buf_printf(out, ",\"bytes\":%zu", s.len);
@@ -106,20 +98,35 @@ static bool field_matches(struct console_records *r, struct field *field)
     return matches(field->raw, r->needle) || matches(json_of(r, field), r->needle);
 }
 
+/* Appends a header's name or value as the page shows it. Only a needle with "0x" looks at hex, or
+ * short numbers would match many binary headers. */
+static void put_searched(struct buf *line, struct slice s, bool wants_hex)
+{
+    if (slice_is_null(s)) {
+        buf_put_str(line, "null");
+    } else if (wants_hex && !is_text(s)) {
+        buf_put_str(line, "0x");
+        text_put_hex(line, slice_of(s.data, min_size(s.len, CONSOLE_HEADER_BYTES_MAX)));
+    } else {
+        buf_put_slice(line, s);
+    }
+}
+
 static bool headers_match(const struct wire_record *record, struct slice needle)
 {
     static const char *const separators[] = {": ", "="};
     struct reader r = reader_of(record->headers);
     struct buf line = {0};
+    bool wants_hex = contains(needle, slice_str("0x"));
     bool is_found = false;
     for (int32_t i = 0; i < record->header_count && !is_found; i++) {
         struct wire_record_header header = wire_record_header_next(&r);
         for (size_t k = 0; k < ARRAY_LEN(separators); k++) {
             buf_reset(&line);
-            buf_put_slice(&line, header.key);
+            put_searched(&line, header.key, wants_hex);
             buf_put_str(&line, separators[k]);
-            buf_put_slice(&line, header.value);
-            is_found |= contains(buf_slice(&line), needle);
+            put_searched(&line, header.value, wants_hex);
+            is_found |= contains(buf_slice(&line), needle) || contains(header.value, needle);
         }
     }
     buf_fini(&line);

@@ -304,6 +304,32 @@ static const char *parse(struct call *call, json_t *json)
     return e == ERR_NONE ? NULL : "A field is too long, or null where that is not allowed.";
 }
 
+static bool is_dropped(struct slice name)
+{
+    const struct setting *row = settings_find(SETTINGS_TOPIC, name);
+    return row != NULL && row->is_dropped;
+}
+
+/* Returns a setting of the request that the controller would accept and not store, or null. */
+static struct slice find_dropped(const struct call *call)
+{
+    const struct wire_create_topics_request *create = call->acl.body;
+    const struct wire_incremental_alter_configs_request *alter = call->acl.body;
+    int16_t api = call->api->key;
+    for (int32_t i = 0; api == WIRE_API_CREATE_TOPICS && i < create->topics->configs_count; i++) {
+        if (is_dropped(create->topics->configs[i].name)) {
+            return create->topics->configs[i].name;
+        }
+    }
+    for (int32_t i = 0;
+         api == WIRE_API_INCREMENTAL_ALTER_CONFIGS && i < alter->resources->configs_count; i++) {
+        if (is_dropped(alter->resources->configs[i].name)) {
+            return alter->resources->configs[i].name;
+        }
+    }
+    return SLICE_NULL;
+}
+
 /* Returns why a change is forbidden whatever the ACLs say, or NULL. */
 static const char *check_change(struct call *call)
 {
@@ -314,8 +340,15 @@ static const char *check_change(struct call *call)
         return "Without TLS, changes are accepted only from this broker's own machine.";
     }
     call->resource = call->api->changed(call->acl.body);
-    return slice_is_null(call->resource) ? "The console changes one topic or group at a time."
-                                         : NULL;
+    if (slice_is_null(call->resource)) {
+        return "The console changes one topic or group at a time.";
+    }
+    struct slice dropped = find_dropped(call);
+    return slice_is_null(dropped)
+               ? NULL
+               : arena_printf(&call->arena,
+                              "%.*s is obsolete: it has no effect, and is not stored.",
+                              SLICE_ARG(dropped));
 }
 
 static struct call *call_new(struct broker_console *console, struct net_http_request *req,

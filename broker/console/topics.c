@@ -1,17 +1,24 @@
 /* Topics and their partitions: a partition is [leader, [replicas], [ISR]]. In pieces, as there may
  * be very many; all of them are of one image. A topic that can lose acknowledged records has
- * "exposure", for a viewer who may read its settings. */
+ * "exposure", for a viewer who may read its settings.
+ *
+ * Some partitions have a fourth element: {"adding": [replicas]} during a reassignment, and for such
+ * a viewer {"refuses": true} below min.insync.replicas. "pending" says that "exposure" does not
+ * yet reflect the files of other nodes. */
 #include "base/mem.h"
 #include "broker/console/private.h"
 #include "broker/health/health.h"
 #include "health/exposure.h"
+#include "metadata/defaults.h"
 #include "metadata/mirror.h"
 #include "metadata/record/quote.h"
 #include "base/text.h"
+#include "metadata/topic_name.h"
 
 enum {
     PIECE_BYTES = 32 << 10,
-    SURVEY_MS = 10000, /* between two surveys, and 1 ms more for each partition */
+    SURVEY_MS = 10000,   /* between two surveys, and 1 ms more for each partition */
+    OUTDATED_MS = 20000, /* after a survey was due: longer than a page's refresh interval */
 };
 
 struct telling {
@@ -23,7 +30,9 @@ struct telling {
     struct metadata_iter it;
     const struct metadata_topic *topic; /* under way; NULL: all are told */
     int32_t index;                      /* its next partition */
+    int32_t min_isr;                    /* its setting; 0: not read yet, −1: hidden */
     bool begun;
+    bool is_pending;
 };
 
 void console_note_settings(struct broker_console *console, const struct health_facts *facts)
@@ -85,12 +94,33 @@ static void put_exposure(const struct telling *t, struct buf *out)
     }
 }
 
-static void put_partition(struct buf *out, const struct metadata_partition *p)
+static bool refuses_writes(struct telling *t, const struct metadata_partition *p)
+{
+    if (p->leader < 0 || p->isr_count == p->replica_count) {
+        return false;
+    }
+    if (t->min_isr == 0) {
+        const struct broker *broker = t->viewer.broker;
+        struct settings_view view = {
+            .settings = broker->given, .image = t->image, .broker_id = broker->id};
+        bool may = viewer_may_describe_configs(&t->viewer, METADATA_RESOURCE_TOPIC, t->topic->name);
+        t->min_isr = may ? metadata_min_isr_setting(&view, t->topic->name) : -1;
+    }
+    return p->isr_count < metadata_min_isr_of(t->image, t->min_isr, p);
+}
+
+static void put_partition(struct telling *t, const struct metadata_partition *p, struct buf *out)
 {
     buf_printf(out, "[%d,", p->leader);
     text_put_ids(out, metadata_replicas(p).items, metadata_replicas(p).count);
     buf_put_str(out, ",");
     text_put_ids(out, metadata_isr(p).items, metadata_isr(p).count);
+    bool refuses = refuses_writes(t, p);
+    if (refuses || p->adding_count > 0) {
+        buf_printf(out, ",{\"refuses\":%s,\"adding\":", refuses ? "true" : "false");
+        text_put_ids(out, metadata_adding_replicas(p).items, p->adding_count);
+        buf_put_str(out, "}");
+    }
     buf_put_str(out, "]");
 }
 
@@ -105,6 +135,10 @@ static void begin_topic(struct telling *t, struct buf *out)
     } else if (metadata_mirrored_topic(t->image, t->topic->id).is_frozen) {
         buf_put_str(out, ",\"readOnly\":\"frozen\"");
     }
+    if (metadata_topic_is_internal(t->topic->name)) {
+        buf_put_str(out, ",\"internal\":true");
+    }
+    t->min_isr = 0;
     put_exposure(t, out);
     buf_put_str(out, ",\"partitions\":[");
 }
@@ -128,7 +162,7 @@ static bool fill(void *arg, struct buf *out)
         }
         if (t->index < t->topic->partition_count) {
             buf_put_str(out, t->index == 0 ? "" : ",");
-            put_partition(out, metadata_partition(t->topic, t->index++));
+            put_partition(t, metadata_partition(t->topic, t->index++), out);
             continue;
         }
         buf_put_str(out, "]}");
@@ -138,7 +172,8 @@ static bool fill(void *arg, struct buf *out)
     if (t->topic != NULL) {
         return true;
     }
-    buf_put_str(out, t->begun ? "]}\n" : "{\"topics\":[]}\n");
+    buf_put_str(out, t->begun ? "]" : "{\"topics\":[]");
+    buf_put_str(out, t->is_pending ? ",\"pending\":true}\n" : "}\n");
     return false;
 }
 
@@ -164,6 +199,8 @@ void console_say_topics(void *arg, struct net_http_request *req)
     t->viewer = (struct viewer){viewer.broker, {slice_str(t->principal), slice_str(t->host)}};
     t->image = metadata_image_ref(console->broker->image);
     t->basis = basis_of(console);
+    int64_t due_ms = console->settings.due_ms;
+    t->is_pending = due_ms == 0 || net_now_ms(console->broker->loop) >= due_ms + OUTDATED_MS;
     t->it = metadata_topics(t->image);
     t->topic = next_topic(t);
     net_http_reply_from(req, CONSOLE_JSON,

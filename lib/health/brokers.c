@@ -146,6 +146,30 @@ static void report_throttled(const struct evaluation *e, int32_t id, struct abse
                   HINT("config unset defaults", .names = {leader, follower}));
 }
 
+static bool is_quarantined(const struct health_facts *facts, int32_t id)
+{
+    const struct wire_describe_brokers_response *listed = facts->leases.listed;
+    for (int32_t i = 0; listed != NULL && i < listed->brokers_count; i++) {
+        if (listed->brokers[i].broker_id == id) {
+            return listed->brokers[i].held_down_ms > 0;
+        }
+    }
+    return false;
+}
+
+static const char *why_out_of_sync(const struct evaluation *e, int32_t id, int32_t blamed)
+{
+    if (is_quarantined(e->facts, id)) {
+        return "it has failed repeatedly, so it is in quarantine, and rejoins ISRs only after it "
+               "has been healthy for a while. If the number does not fall within a minute, look at "
+               "its log and at the other findings";
+    }
+    return blamed == HEALTH_NOBODY
+               ? "the cause may be their leader or the link to it: see the other findings"
+               : "after a start it catches up by itself. If the number does not fall, look at "
+                 "its log, its disk and the network between the brokers";
+}
+
 static void check_unfenced(const struct evaluation *e, const struct health_broker *broker,
                            struct absence absence)
 {
@@ -160,15 +184,10 @@ static void check_unfenced(const struct evaluation *e, const struct health_broke
         report_throttled(e, broker->id, absence);
     } else if (absence.partitions > 0) {
         int32_t blamed = absence.own > 0 ? unless_victim(e, broker->id) : HEALTH_NOBODY;
-        health_warn(
-            health_add(e->report, HEALTH_BROKER, target,
-                       "it serves, but is not in sync in %" PRId64 " partitions",
-                       absence.partitions),
-            "out_of_sync", blamed,
-            blamed == HEALTH_NOBODY
-                ? "the cause may be their leader or the link to it: see the other findings"
-                : "after a start it catches up by itself. If the number does not fall, look at "
-                  "its log, its disk and the network between the brokers");
+        health_warn(health_add(e->report, HEALTH_BROKER, target,
+                               "it serves, but is not in sync in %" PRId64 " partitions",
+                               absence.partitions),
+                    "out_of_sync", blamed, why_out_of_sync(e, broker->id, blamed));
         health_advise(e->report, "list the partitions",
                       HINT("topic describe", .options = {"--under-replicated"}));
     } else if (fault == FAULT_NONE && health_broker_responds(e->facts, broker) &&

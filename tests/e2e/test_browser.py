@@ -5,13 +5,17 @@ import re
 import ssl
 import subprocess
 import sys
+import threading
+import time
 import urllib.error
 import urllib.parse
 import urllib.request
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from email.message import Message
 from typing import Any
 
-from confluent_kafka import Consumer, TopicPartition
+from confluent_kafka import Consumer, Producer, TopicPartition
 
 import cli_lib
 import registry
@@ -101,7 +105,7 @@ def topics_and_lag_are_seen_and_names_stay_text(cluster: Cluster) -> None:
         assert browser.rows("Partitions")[0][4:6] == ["0", "1,234"]
         browser.click(group)
         browser.wait_for_text(f"{topic}-0")
-        assert browser.rows("Offsets") == [[f"{topic}-0", "34", "1,234", "1,200"]]
+        assert browser.rows("Offsets")[0] == [f"{topic}-0", "34", "1,234", "1,200"]
         assert not browser.has("main img"), "the name of a group became an element"
         member = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group,
                            "enable.auto.commit": False})
@@ -133,6 +137,7 @@ def a_topic_that_can_lose_records_is_marked_and_counted(cluster: Cluster) -> Non
 @case
 def a_dead_broker_is_seen(cluster: Cluster) -> None:
     topic = new_topic(cluster, "lacks", 2)
+    strict = new_topic(cluster, "strict", min_insync_replicas=3)
     cluster.kill("broker-3")
 
     def state() -> str:
@@ -146,9 +151,33 @@ def a_dead_broker_is_seen(cluster: Cluster) -> None:
         browser.open("/", "broker 3: it does not serve")
         browser.wait_for_text("Without broker 3: broker 3 is fenced.")
         browser.open("/topics", "2 under-replicated")
+        browser.wait_for_row("Topics", strict, "1 refusing writes")
+        browser.open(f"/topics/{strict}", "Writes with acks=all are refused in 1 partition")
         browser.open("/brokers/3", "The broker is fenced.")
     cluster.start("broker-3")
     cluster.wait_until_whole()
+    cli_lib.at(cluster, "topic", "delete", strict)
+
+
+@case
+def a_broker_in_quarantine_says_so(_cluster: Cluster) -> None:
+    cluster = Cluster("flapping", 1, 3, [LISTENER, "broker.session.timeout.ms=3000",
+                                         "broker.heartbeat.interval.ms=500"])
+    cluster.start()
+    new_topic(cluster, "t", 3)
+    with Browser(place(cluster, "broker-1")) as browser:
+        browser.open("/brokers/3", "serving")
+        assert "quarantine" not in browser.text()
+
+        def fails_again() -> bool:
+            cluster.pause("broker-3")
+            cluster.wait_until_fenced(3)
+            cluster.resume("broker-3")
+            cluster.wait_until_whole()
+            return "repeatedly" in cluster.craft("broker", "list", "-b", cluster.bootstrap)[2]
+        wait_for(fails_again, 120, "the quarantine")
+        browser.wait_for_text("It has failed repeatedly, and is in quarantine")
+    cluster.kill()
 
 
 @case
@@ -241,6 +270,160 @@ def unknown_lag_is_not_zero(cluster: Cluster) -> None:
     cli_lib.at(cluster, "topic", "delete", topic)
 
 
+@contextmanager
+def traffic(cluster: Cluster, topic: str, partition: int, batch: int,
+            then: Callable[[int], object] = lambda _: None) -> Iterator[list[int]]:
+    """Writes each record's offset as its value, in ten batches a second, and calls `then` with
+    the log's end after each. The list has the ends for which `then` has returned."""
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "enable.idempotence": True})
+    ends, stop = [0], threading.Event()
+
+    def run() -> None:
+        while not stop.wait(0.1):
+            for offset in range(ends[-1], ends[-1] + batch):
+                producer.produce(topic, str(offset), partition=partition)
+            assert producer.flush(60) == 0
+            then(ends[-1] + batch)
+            ends.append(ends[-1] + batch)
+    thread = threading.Thread(target=run)
+    thread.start()
+    try:
+        wait_for(lambda: ends[-1], 60, "traffic")
+        yield ends
+        assert thread.is_alive(), "the traffic has failed"
+    finally:
+        stop.set()
+        thread.join()
+
+
+def coordinator_of(cluster: Cluster, group: str) -> str:
+    with coordinator(cluster.bootstrap, group) as connection:
+        port = connection.socket.getpeername()[1]
+    return next(node for node in cluster.brokers if cluster.port(node) == port)
+
+
+def near_and_far(cluster: Cluster, group: str) -> tuple[str, str]:
+    near = coordinator_of(cluster, group)
+    return near, next(node for node in cluster.brokers if node != near)
+
+
+def figure(text: str) -> int:
+    return int(text.replace(",", ""))
+
+
+@case
+def a_stopped_group_shows_the_partitions_that_it_has_never_committed(cluster: Cluster) -> None:
+    topic, dead, chooser = new_topic(cluster, "left", 3), unique("dead"), unique("chooser")
+    produce_all(cluster, topic, [{"value": "x", "partition": 0}])
+    member = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": dead,
+                       "auto.offset.reset": "earliest"})
+    member.subscribe([topic])
+    wait_for(lambda: member.poll(1), 60, "a record")
+    member.close()
+    commit(cluster, chooser, topic, 1)
+    with traffic(cluster, topic, 2, 10), Browser("") as browser:
+        def lags() -> dict[str, list[str]]:
+            return {row[0][-1]: [row[1], row[3]] for row in browser.rows("Offsets")}
+        for node in near_and_far(cluster, dead):
+            browser.origin = place(cluster, node)
+            for group, lag in (dead, "unknown no commit"), (chooser, "–"):
+                browser.open(f"/groups/{group}", f"{topic}-0")
+                wait_for(lambda: lags() == {"0": ["1", "0"], "1": ["no commit", "–"],
+                                            "2": ["no commit", lag]}, 60, f"the rows of {group}")
+            browser.open("/", "The lag of some groups is unknown.")
+            browser.wait_for_row("Groups with most lag", dead, "unknown no commit")
+            browser.open("/groups", dead)
+            browser.wait_for_row("Groups", dead, "Empty", "consumer", topic, "unknown no commit")
+            browser.wait_for_row("Groups", chooser, "Empty", "consumer", topic, "0")
+    cli_lib.at(cluster, "topic", "delete", topic)
+
+
+@case
+def lag_under_traffic_is_the_same_on_every_broker(cluster: Cluster) -> None:
+    busy, quiet = new_topic(cluster, "busy"), new_topic(cluster, "quiet", 2)
+    stuck, recent = unique("stuck"), unique("recent")
+    produce_all(cluster, quiet, [{"value": "x", "partition": 0,
+                                  "timestamp": int(time.time() - 36000) * 1000}] * 50)
+    commit(cluster, stuck, quiet, 0)
+    healthy: dict[str, str] = {}
+    while len(healthy) < len(cluster.brokers):
+        group = unique("healthy")
+        healthy[coordinator_of(cluster, group)] = group
+    with ExitStack() as stack:
+        connections = {group: stack.enter_context(coordinator(cluster.bootstrap, group))
+                       for group in [recent, *healthy.values()]}
+
+        def commit_all(end: int) -> None:
+            for group, connection in connections.items():
+                connection.call("OffsetCommit", 8, GroupId=group, Topics=[{
+                    "Name": busy, "Partitions": [{"CommittedOffset": end * (group != recent)}]}])
+        ends = stack.enter_context(traffic(cluster, busy, 0, 100, commit_all))
+        browser = stack.enter_context(Browser(place(cluster, "broker-1")))
+        seen: set[int] = set()
+
+        def has_refreshed_twice() -> bool:
+            [[_, committed, end, lag]] = browser.rows("Offsets")
+            if end != "–":
+                assert figure(end) <= figure(committed) + 100 and figure(lag) <= 100, (end, lag)
+                seen.add(figure(committed))
+            return len(seen) >= 3
+        for _ in range(2):
+            committed = ends[-1]
+            browser.open(f"/groups/{healthy['broker-2']}", f"{busy}-0")
+            assert figure(browser.rows("Offsets")[0][1]) >= committed, "an earlier visit's offset"
+            wait_for(has_refreshed_twice, 60, "the lag of a group of another broker")
+        for node in cluster.brokers:
+            browser.origin = place(cluster, node)
+            browser.open("/groups", stuck)
+            rows = wait_for(lambda: all(row[4][0].isdigit() for row in browser.rows("Groups")
+                                        if row[3] in (busy, quiet)) and browser.rows("Groups"),
+                            60, "all lags")
+            lags = {row[0]: figure(row[4]) for row in rows if row[3] in (busy, quiet)}
+            assert list(lags)[:2] == [stuck, recent] and lags[recent] > lags[stuck], rows
+            assert all(lags[group] <= 100 for group in healthy.values()), rows
+        browser.open("/", stuck)
+        wait_for(lambda: browser.rows("Groups with most lag")[0][0] == stuck, 60, "the ranking")
+    cli_lib.at(cluster, "topic", "delete", busy, quiet)
+
+
+@case
+def following_shows_the_newest_at_any_rate_and_counts_the_rest(cluster: Cluster) -> None:
+    topic = new_topic(cluster, "torrent", replicas=1)
+    with Browser(place(cluster, "broker-1")) as browser:
+        def skipped() -> int:
+            found = re.search(r"has skipped ([\d,]+) offsets", browser.text())
+            return figure(found[1]) if found else 0
+        browser.open(f"/topics/{topic}/messages", "0 messages.")
+        browser.driver.execute_script("""const send = fetch;
+            window.received = 0;
+            window.fetch = async (...request) => {
+                const response = await send(...request);
+                received += (await response.clone().json()).messages?.length ?? 0;
+                return response;
+            }""")
+        browser.press("Follow live", "SPACE")
+        with traffic(cluster, topic, 0, 500) as ends:
+            for _ in range(3):
+                end = ends[-1]
+                wait_for(lambda: places(browser) and int(places(browser)[0][2:]) >= end, 60,
+                         "a record that is newer than all before")
+            wait_for(skipped, 60, "the note")
+        wait_for(lambda: places(browser)[0] == f"0:{ends[-1] - 1}", 60, "the last record")
+        assert browser.driver.execute_script("return received") + skipped() == ends[-1]
+
+        browser.press("Contains", "needle")
+        browser.keys("ENTER")
+        browser.wait_for_text("0 messages. Searched all")
+        assert browser.has("[name=follow]:checked")
+        produce_all(cluster, topic, [{"value": "needle"}, *[{"value": "hay"}] * 3000])
+        wait_for(lambda: places(browser) == [f"0:{ends[-1]}"], 60, "the rare match")
+        assert not skipped()
+        browser.press("Earlier")
+        browser.wait_for_text("Follow live is off.")
+        assert not browser.has("[name=follow]:checked")
+    cli_lib.at(cluster, "topic", "delete", topic)
+
+
 @case
 def following_misses_no_new_partition_or_topic(cluster: Cluster) -> None:
     topic = new_topic(cluster, "followed", replicas=1)
@@ -265,9 +448,7 @@ def following_misses_no_new_partition_or_topic(cluster: Cluster) -> None:
 @case
 def every_action_says_what_it_did_or_why_not(cluster: Cluster) -> None:
     topic, group = unique("acted"), unique("app")
-    with coordinator(cluster.bootstrap, group) as connection:
-        port = connection.socket.getpeername()[1]
-    far = next(node for node in cluster.brokers if cluster.port(node) != port)
+    _, far = near_and_far(cluster, group)
 
     def act(button: str, result: str, **values: str) -> None:
         browser.press(button)
@@ -276,10 +457,17 @@ def every_action_says_what_it_did_or_why_not(cluster: Cluster) -> None:
     with Browser(place(cluster, far)) as browser:
         browser.open("/topics", "Create topic")
         act("Create topic", "the cluster has 3 brokers", name=topic, replicas="99999")
-        browser.submit(partitions="1", replicas="3", configs="retention.ms=36h")
+        browser.submit(replicas="3", configs="message.format.version=banana")
+        browser.wait_for_text("message.format.version is obsolete")
+        browser.submit(partitions="1", configs="retention.ms=36h")
         browser.wait_for_text(f"Created the topic {topic}, with 1 partition of 3 replicas.")
         browser.wait_for_row("Settings", "retention.ms", "129600000 (36 h)")
         act("Edit retention.ms", f"Set retention.ms of {topic} to 172800000 (2 d).", value="2 d")
+        act("Edit retention.ms", "or with a unit: 30s", value="1 fortnight")
+        browser.submit(value="1 day")
+        browser.wait_for_text(f"Set retention.ms of {topic} to 86400000 (1 d).")
+        browser.press("Filter Settings", "format")
+        act("Edit message.format.version", "is obsolete", value="banana")
         browser.open(f"/topics/{topic}/messages", "0 messages.")
         act("Produce", "more than the 64 KiB", value="x" * 70000)
         browser.submit(value="small")
@@ -298,6 +486,11 @@ def every_action_says_what_it_did_or_why_not(cluster: Cluster) -> None:
         member.close()
         browser.wait_for_row("Offsets", f"{topic}-0", "1")
         browser.press("Cancel")
+        browser.press("Reset offsets")
+        browser.keys("TAB", "TAB", "END", "TAB", "99999", "ENTER")
+        browser.wait_for_text("the log ends here")
+        browser.submit()
+        browser.wait_for_text(f"Reset {group} to offset 1, in 1 partition")
         act("Reset offsets", "Nothing has changed yet.")
         browser.submit()
         browser.wait_for_text(f"Reset {group} to the start of the log, in 1 partition of {topic}.")
@@ -309,7 +502,14 @@ def every_action_says_what_it_did_or_why_not(cluster: Cluster) -> None:
         browser.wait_for_row("Offsets", f"{topic}-0", "0")
         act("Delete group", f"Deleted the group {group}.", name=group)
         assert not committed()
-    cli_lib.at(cluster, "topic", "delete", topic)
+
+        create_topic(cluster, "__mine", 1, 1)
+        browser.open("/topics", "__mine")
+        assert "__consumer_offsets" not in browser.text()
+        browser.open("/topics/__consumer_offsets", "Delete topic")
+        browser.press("Delete topic")
+        browser.wait_for_text("Every group will lose its committed offsets")
+    cli_lib.at(cluster, "topic", "delete", topic, "__mine")
 
 
 @case
@@ -361,6 +561,8 @@ def messages_are_read_whoever_leads(cluster: Cluster) -> None:
                 assert one["headers"] == [[{"text": "from"}, {"text": "test"}],
                                           [{"text": "raw"}, {"hex": "ff00"}],
                                           [{"text": "none"}, None]], one
+        for text, count in ("raw: 0xff00", 5), ("none: null", 5), ("ff00", 0):
+            assert len(messages(cluster, node, topic, headers=text)["messages"]) == count, text
         assert [one["value"] for one in found["messages"][1:3]] == [{"hex": "feff"}, None]
         assert found["messages"][4]["value"]["bytes"] == len(large.encode())
         status, whole, headers = send(
@@ -459,23 +661,24 @@ def a_reset_reads_times_strictly_and_is_previewed(cluster: Cluster) -> None:
         browser.open(f"/topics/{topic}/messages", "2020-01-01 21:00:00 +09:00")
         browser.open(f"/groups/{group}", f"{topic}-0")
 
-        def enter(time: str, shown: str, partition: str = "") -> None:
+        def enter(when: str, shown: str, partition: str = "") -> None:
             browser.press("Reset offsets")
             assert browser.has("dialog [name=at][hidden]"), "a field that would be ignored"
-            browser.keys("TAB", partition, "TAB", "a", "TAB", time, "ENTER")
+            browser.keys("TAB", partition, "TAB", "a", "TAB", when, "ENTER")
             browser.wait_for_text(shown)
-        for time in ["5", "01.12.2026", "2020-02-30"]:
-            enter(time, "Enter a time such as")
+        for when in ["5", "01.12.2026", "2020-02-30"]:
+            enter(when, "Enter a time such as")
             browser.press("Cancel")
-        for time in ["2020-01-02", "2020-01-02 00:00", "2020-01-01T15:00Z"]:
-            enter(time, "to 2020-01-02 00:00:00 +09:00?")
+        for when in ["2020-01-02", "2020-01-02 00:00", "2020-01-01T15:00Z"]:
+            enter(when, "to 2020-01-02 00:00:00 +09:00?")
             assert browser.rows("Preview") == [["0", "20", "3", "-17", ""],
                                                ["1", "–", "0", "–", "no later record"]]
             browser.press("Cancel")
         enter("2020-01-02", "Nothing has changed yet.", partition="0")
         browser.press("Reset")
-        wait_for(lambda: browser.rows("Offsets") == [[f"{topic}-0", "3", "24", "21"]], 60,
-                 "one partition is reset")
+        wait_for(lambda: browser.rows("Offsets") == [
+            [f"{topic}-0", "3", "24", "21"], [f"{topic}-1", "no commit", "0", "–"]], 60,
+            "one partition is reset")
 
 
 @case
@@ -685,6 +888,8 @@ def a_reassignment_shows_its_progress(cluster: Cluster) -> None:
     move = f"{topic}-0", target[-1], leader[-1]
     cli_lib.at(cluster, "partition", "reassign", "apply", plan)
     with Browser(place(cluster, shown_at)) as browser:
+        browser.open(f"/topics/{topic}", "A reassignment is copying 1 partition.")
+        assert "1 moving" in browser.text() and "under-replicated" not in browser.text()
         browser.open("/operations", f"{topic}-0")
         browser.wait_for_row("Reassignments", *move, f"broker {target[-1]} is fenced")
         cli_lib.at(cluster, "partition", "reassign", "cancel", plan)
@@ -695,6 +900,10 @@ def a_reassignment_shows_its_progress(cluster: Cluster) -> None:
         cluster.start(target)
         browser.wait_for_row("Ended reassignments", *move, "finished")
         assert "No reassignment is running." in browser.text()
+        browser.open(f"/topics/{topic}/0", "reassignment finished")
+        start = f"started; adding {target[-1]}; removing {leader[-1]}"
+        assert re.findall(r"^\S.*\treassignment (started; [^;]+; [^;]+|\w+)", browser.text(),
+                          re.M) == ["finished", start, "cancelled", start]
     assert cluster.craft("topic", "delete", topic, "-b", cluster.bootstrap)[0] == 0
     cluster.wait_until_whole()
 
@@ -749,6 +958,8 @@ def by_tls_all_is_for_others_too(_cluster: Cluster) -> None:
     with Browser(place(secured, "broker-1")) as browser:
         browser.log_in("/", login["sasl.username"], login["sasl.password"], "All is well")
         browser.open("/access", "SCRAM-SHA-512")
+        browser.open("/brokers", "serving")
+        assert browser.rows("Brokers")[0][4].endswith(f":{secured.port('broker-1')}")
     status, cookie = log_in(secured, login["sasl.username"], login["sasl.password"], OTHER_HOST)
     assert status == 200 and cookie.endswith("; Secure"), cookie
     status, answer, _ = send(secured, "broker-1", wanted, None, OTHER_HOST, Cookie=cookie)

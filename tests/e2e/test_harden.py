@@ -158,6 +158,13 @@ def files_are_named_and_a_stored_value_goes_after_them(cluster: Cluster) -> None
             "broker's file), a late replica (unclean elections by a controller's file)")
     wait_for(lambda: marks(cluster)[topic] == console_marks(cluster)[topic] == mark, DEADLINE_S,
              "the marks")
+    restart("broker-1")
+
+    def settled_marks() -> list[str]:
+        listed = console(cluster, "topics")
+        return [row.get("exposure", "nothing") for row in listed["topics"]
+                if row["name"] == topic and not listed.get("pending")]
+    assert wait_for(settled_marks, DEADLINE_S, "the first survey") == [mark]
     assert f"{UNCLEAN}=true on controller 3001" in exposed(cluster)["a late replica"]
     assert sum(row["kind"] == "controller_differs" for row in findings(cluster.bootstrap)) == 2
     said = at(cluster, "topic", "harden", "--all", status=FAILED)[0]

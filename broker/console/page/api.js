@@ -120,25 +120,35 @@ export const askBrokers = (cluster, api, body) => mapLimited(
   cluster.brokers.filter(({ state }) => state !== "fenced"),
   async ({ id }) => ({ id, ...await attempt(kafka(api, body(id), id)) }));
 
+const NONE = Object.freeze([]);
+export const OUT_OF_SYNC = "out of sync";
+
+/* `pending`: the broker is about to learn more of `exposure`. */
 export async function getTopics() {
-  const { topics } = await get("topics");
-  return topics.map(({ name, id: uuid, readOnly, exposure, partitions }) => ({
+  const { topics, pending } = await get("topics");
+  return Object.assign(topics.map(({ name, id: uuid, internal = false, readOnly, exposure, partitions }) => ({
     name,
     uuid,
-    internal: name.startsWith("__"),
+    internal,
     readOnly, /* why, if it is */
     exposure, /* with what it can lose acknowledged records, if it can */
-    partitions: partitions.map(([leader, replicas, isr], id) =>
-      ({ topic: name, id, leader, replicas, isr })),
-  }));
+    partitions: partitions.map(([leader, replicas, isr, state], id) =>
+      ({ topic: name, id, leader, replicas, isr, refuses: state?.refuses, adding: state?.adding ?? NONE })),
+  })), { pending });
 }
 
+/* A replica that a reassignment is still copying is not out of sync. */
+export const roleOf = ({ leader, isr, adding }, broker) =>
+  broker === leader ? "leader" : isr.includes(broker) ? "follower" : adding.includes(broker) ? "being added" : OUT_OF_SYNC;
+export const isUnderReplicated = (p) => p.isr.length < p.replicas.length && p.replicas.some((id) => roleOf(p, id) === OUT_OF_SYNC);
+
 export async function getTopic(name) {
-  const topic = (await getTopics()).find((one) => one.name === name);
+  const topics = await getTopics();
+  const topic = topics.find((one) => one.name === name);
   if (topic === undefined) {
     throw gone("This topic does not exist, or you may not describe it.");
   }
-  return topic;
+  return { ...topic, pending: topics.pending };
 }
 
 export const keyOf = ({ topic, id }) => `${topic}-${id}`;

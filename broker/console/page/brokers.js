@@ -1,7 +1,7 @@
 /* The list of brokers, and the page of one. */
-import { attempt, getTopics, gone, kafka, replicasIn } from "./api.js";
+import { attempt, getTopics, gone, kafka, OUT_OF_SYNC, replicasIn, roleOf } from "./api.js";
 import { charts } from "./charts.js";
-import { badge, brokerLink, bytes, fill, h, note, number, partitionLink, progress, section, tiles }
+import { badge, brokerLink, bytes, duration, fill, h, note, number, partitionLink, progress, section, tiles }
   from "./dom.js";
 import { history } from "./history.js";
 import { BROKER, settings } from "./settings.js";
@@ -9,7 +9,13 @@ import { table } from "./table.js";
 import { time } from "./time.js";
 
 const stateBadge = ({ state }) => badge({ serving: "good", fenced: "bad" }[state] ?? "warn", state);
-const endpoint = ({ host, port }) => host === undefined ? "" : `${host}:${port}`;
+const endpoint = ({ addresses }) => addresses.join(", ");
+
+/* Only the active controller knows it. */
+async function getQuarantineMs(cluster, id) {
+  const { value } = cluster.hasController ? await attempt(kafka("DescribeBrokers", { brokerIds: [id] })) : {};
+  return value?.brokers[0]?.heldDownMs ?? 0;
+}
 
 export const dirsOf = (responses) => responses.flatMap(({ id, value }) =>
   (value?.results ?? []).map((dir) => ({ broker: id, ...dir })));
@@ -50,18 +56,19 @@ export function broker([text]) {
   const id = Number(text);
   const facts = h("div.tiles");
   const cause = note("");
+  const quarantine = h("p.exposure");
   const traffic = h("div.charts");
   const disks = diskTable();
-  const role = (p) => p.leader === id ? "leader" : p.isr.includes(id) ? "follower" : "out of sync";
+  const role = (p) => roleOf(p, id);
   const replicas = table({ label: "Replicas", empty: "No replicas.", columns: [
     { title: "Partition", value: (p) => `${p.topic}-${p.id}`, show: (p) => partitionLink(p.topic, p.id) },
-    { title: "Role", value: role, show: (p) => p.isr.includes(id) ? role(p) : badge("warn", role(p)) },
+    { title: "Role", value: role, show: (p) => role(p) === OUT_OF_SYNC ? badge("warn", role(p)) : role(p) },
     { title: "Size", numeric: true, value: (p) => p.bytes ?? null, format: bytes }] });
   const changes = history({ broker: id });
   const config = settings(BROKER, id, false);
   return {
     title: `Broker ${id}`,
-    elements: [h("h1", {}, `Broker ${text}`), facts, cause, section("Traffic", traffic),
+    elements: [h("h1", {}, `Broker ${text}`), facts, quarantine, cause, section("Traffic", traffic),
       section("Log directories", disks.element), section("Replicas", replicas.element), changes.element,
       config.element],
     async refresh(cluster) {
@@ -71,7 +78,8 @@ export function broker([text]) {
       }
       const ask = (api, body) => node.state === "fenced" ? { error: new Error("The broker is fenced.") }
         : attempt(kafka(api, body, id));
-      const [topics, stats, dirs] = await Promise.all([getTopics(), ask("DescribeBrokerStats", { includeSamples: true }),
+      const [topics, quarantineMs, stats, dirs] = await Promise.all([getTopics(), getQuarantineMs(cluster, id),
+        ask("DescribeBrokerStats", { includeSamples: true }),
         ask("DescribeLogDirs", { topics: null }), changes.refresh(node), node.state !== "fenced" && config.refresh()]);
       const sizes = new Map((dirs.value ? replicasIn(dirs.value) : []).filter((r) => !r.future)
         .map((r) => [`${r.topic}-${r.id}`, r.bytes]));
@@ -79,6 +87,8 @@ export function broker([text]) {
       fill(facts, tiles([["State", stateBadge(node)], ["Address", endpoint(node)], ["Rack", node.rack ?? "–"],
         ["Leaders", number(hosted.filter((p) => p.leader === id).length)], ["Replicas", number(hosted.length)]]));
       fill(cause, node.sinceMs !== undefined && `Since ${time(node.sinceMs)}: ${node.why}`);
+      fill(quarantine, quarantineMs > 0 && ["It has failed repeatedly, and is in quarantine: it rejoins ISRs later, ",
+        `and is not a preferred leader for another ${duration(Math.ceil(quarantineMs / 1000))}.`]);
       fill(traffic, stats.value?.sampleMs > 0 ? charts([stats.value])
         : note(stats.error?.message ?? "History is kept only where craft.http.listener is set."));
       disks.update(dirsOf([{ id, ...dirs }]), dirs.error?.message);

@@ -4,8 +4,11 @@ import { fill, note, number, section } from "./dom.js";
 import { table } from "./table.js";
 import { time } from "./time.js";
 
-const describe = ({ leader, isr, replicas, state }) => [
+const describe = ({ leader, isr, replicas, state, move, adding = [], removing = [] }) => [
   state,
+  move && `reassignment ${move}`,
+  adding.length > 0 && `adding ${adding.join(", ")}`,
+  removing.length > 0 && `removing ${removing.join(", ")}`,
   leader === undefined ? undefined : leader < 0 ? "no leader" : `leader ${leader}`,
   isr && `ISR ${isr.join(", ") || "empty"}`,
   replicas && `replicas ${replicas.join(", ")}`].filter(Boolean).join("; ") || "other fields";

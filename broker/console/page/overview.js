@@ -1,10 +1,10 @@
 /* The overview: is all well? */
-import { askBrokers, attempt, get, getTopics, kafka } from "./api.js";
+import { askBrokers, attempt, get, getTopics, isUnderReplicated, kafka } from "./api.js";
 import { diskTable, dirsOf } from "./brokers.js";
 import { charts, topicRates } from "./charts.js";
 import { badge, brokerLink, count, duration, fill, groupLink, h, link, note, number, section, short, tiles, topicLink }
   from "./dom.js";
-import { getGroups, LAG_COLUMN } from "./lag.js";
+import { getGroups, LAG_COLUMN, LAG_TIME_COLUMN, lagRank } from "./lag.js";
 import { table } from "./table.js";
 
 const TOP_ROWS = 5;
@@ -99,9 +99,9 @@ export function overview() {
     { title: "Topic", value: (t) => t.name, show: (t) => topicLink(t.name) },
     { title: "In", numeric: true, value: (t) => t.bytesIn, format: perSecond("B") },
     { title: "Out", numeric: true, value: (t) => t.bytesOut, format: perSecond("B") }] });
-  const lagging = table({ label: "Groups with most lag", empty: "", sort: ~1, columns: [
+  const lagging = table({ label: "Groups with most lag", empty: "", sort: ~2, columns: [
     { title: "Group", value: (g) => g.id, show: (g) => groupLink(g.id) },
-    LAG_COLUMN] });
+    LAG_COLUMN, LAG_TIME_COLUMN] });
   const laggingNote = note("");
   const ratesOf = topicRates();
 
@@ -127,7 +127,7 @@ export function overview() {
       ["Brokers", link(`${known(serving)} of ${cluster.brokers.length}`, "brokers")],
       ["Topics", [link(number(topics.length - internal.length), "topics"), others(internal)]],
       ["Partitions", [number(partitions.length - internalPartitions.length), others(internalPartitions)]],
-      ["Under-replicated", known(partitions.filter((p) => p.isr.length < p.replicas.length).length)],
+      ["Under-replicated", known(partitions.filter(isUnderReplicated).length)],
       ["Can lose records", link(`${checked.complete ? "" : "at least "}${count(checked.exposedTopics, "topic")}`, "topics")],
       ["Groups", link(`${groups.missing || groups.truncated ? "at least " : ""}${number(groups.length)}`, "groups")]]));
     const reporting = stats.filter(({ value }) => value?.sampleMs > 0);
@@ -146,7 +146,7 @@ export function overview() {
     const rates = ratesOf(stats, topics);
     busiest.update(top([...rates.values()], (t) => t.bytesIn + t.bytesOut),
       stats.find(({ error }) => error)?.error.message ?? (rates.size === topics.length ? "No traffic since the last refresh." : "Measuring…"));
-    lagging.update(top(groups, LAG_COLUMN.value), isLagUnknown ? "" : "No group lags.");
+    lagging.update(top(groups, lagRank), isLagUnknown ? "" : "No group lags.");
     fill(laggingNote, isLagUnknown && "The lag of some groups is unknown.");
     return groups.pending;
   }

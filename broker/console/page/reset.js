@@ -68,6 +68,12 @@ function confirm(group, topic, rows, goal) {
 
 const ENDS = { earliest: "the start of the log", latest: "the end of the log" };
 
+/* An offset outside a log is moved to its nearest end, so this names the offsets that are committed. */
+function showTargets(rows) {
+  const targets = rows.map(({ target }) => target).sort((a, b) => a - b);
+  return targets[0] === targets.at(-1) ? `offset ${number(targets[0])}` : `offsets from ${number(targets[0])} to ${number(targets.at(-1))}`;
+}
+
 const choose = (group, topics) => formDialog({
   title: `Reset offsets of ${group.id}`, action: "Preview",
   fields: [note("The group must have no members."),
@@ -77,7 +83,7 @@ const choose = (group, topics) => formDialog({
   async submit(values) {
     const at = parsePosition(values.to, values.at);
     const rows = await plan(group, values, at);
-    const goal = ENDS[values.to] ?? (values.to === "time" ? time(at) : `offset ${number(at)}`);
+    const goal = ENDS[values.to] ?? (values.to === "time" ? time(at) : showTargets(rows));
     return () => confirm(group, values.topic, rows, goal);
   },
 });

@@ -17,14 +17,23 @@ const STAKES = {
   "flush.messages": "With any value but 1, a power cut can lose acknowledged records.",
   "unclean.leader.election.enable": "With true, a replica that comes back late can lead, which loses acknowledged records." };
 
-const UNITS = [["d", 86400000], ["h", 3600000], ["min", 60000], ["m", 60000], ["s", 1000], ["ms", 1]];
+/* [symbol, milliseconds, what a user may type] */
+const UNITS = [["d", 86400000, /^d(ays?)?$/], ["h", 3600000, /^h(ours?)?$/], ["min", 60000, /^m(in(ute)?s?)?$/],
+  ["s", 1000, /^s(ec(ond)?s?)?$/], ["ms", 1, /^(ms|milliseconds?)?$/]];
+const DURATIONS = "In milliseconds, or with a unit: 30s, 15min, 12h, 7d.";
 const isDuration = (name) => name.endsWith(".ms");
 
-/* A duration may have a unit, such as 7d. Other values stay as they are. */
+/* A duration may have a unit, such as 7d or 7 days. Other values stay as they are. */
 export function parseSetting(name, text) {
-  const [, digits, unit] = isDuration(name) && /^(\d+) ?([a-z]+)$/.exec(text.trim()) || [];
-  const [, ms] = UNITS.find(([one]) => one === unit) ?? [];
-  return ms === undefined ? text : String(BigInt(digits) * BigInt(ms));
+  if (!isDuration(name) || /^[-+]\d+$/.test(text.trim())) {
+    return text;
+  }
+  const [, digits, unit] = /^(\d+) ?([a-z]*)$/.exec(text.trim()) ?? [];
+  const [, ms] = digits && UNITS.find(([, , typed]) => typed.test(unit)) || [];
+  if (ms === undefined) {
+    throw new Error(`${name} must be a whole number. ${DURATIONS}`);
+  }
+  return String(BigInt(digits) * BigInt(ms));
 }
 
 /* "604800000 (7 d)" */
@@ -45,7 +54,7 @@ const edit = (topic, { name, value, documentation }) => formDialog({
   title: `Set ${name}`, action: "Save",
   fields: [note(documentation ?? ""), name in STAKES && h("p.exposure", {}, STAKES[name]),
     field(`Value for ${topic}`, input("value", { value: value ?? "" })),
-    isDuration(name) && note("In milliseconds, or with a unit: 30s, 15min, 12h, 7d.")],
+    isDuration(name) && note(DURATIONS)],
   async submit(values) {
     const wanted = parseSetting(name, values.value);
     await alter(topic, { name, configOperation: SET, value: wanted });

@@ -1,6 +1,6 @@
 /* The list of topics, the page of a topic, and the page of a partition. */
-import { askBrokers, attempt, change, EARLIEST, getTopic, getTopics, gone, kafka, LATEST, listOffsets, mapLimited, replicasIn }
-  from "./api.js";
+import { askBrokers, attempt, change, EARLIEST, getTopic, getTopics, gone, isUnderReplicated, kafka, LATEST, listOffsets,
+  mapLimited, OUT_OF_SYNC, replicasIn, roleOf } from "./api.js";
 import { topicRates } from "./charts.js";
 import { address, badge, brokerLink, button, bytes, confirmDelete, count, field, fill, formDialog, groupLink, h, input,
   lines, link, note, number, parsePairs, section, short, sum, tiles, topicLink } from "./dom.js";
@@ -14,12 +14,32 @@ import { topicTiers } from "./tiers.js";
 const TIMEOUT_MS = 10000;
 const SIZES_MS = 30000; /* how often the list asks for the sizes of all replicas */
 
-/* [rank, level, text]; a higher rank is worse. */
+/* What deleting an internal topic costs. */
+const INTERNAL_LOSS = {
+  __consumer_offsets: "Every group will lose its committed offsets, and its consumers will repeat or skip records.",
+  __transaction_state: "All transactional producers will fail, and open transactions will block their consumers.",
+  __share_group_state: "Every share group will lose its progress, and will repeat or skip records." };
+
+/* The states of partitions, worst first. */
+const STATES = [
+  ["bad", "offline", (p) => p.leader < 0],
+  ["bad", "refusing writes", (p) => p.refuses],
+  ["warn", "under-replicated", isUnderReplicated],
+  ["", "moving", (p) => p.adding.length > 0]];
+
+/* [rank, level, text] of the worst state; a higher rank is worse. */
 function health(partitions) {
-  const offline = partitions.filter((p) => p.leader < 0).length;
-  const behind = partitions.filter((p) => p.isr.length < p.replicas.length).length;
-  return offline > 0 ? [2, "bad", `${offline} offline`]
-    : behind > 0 ? [1, "warn", `${behind} under-replicated`] : [0, "good", "in sync"];
+  const worst = STATES.findIndex(([, , test]) => partitions.some(test));
+  const [level, text, test] = STATES[worst] ?? [];
+  return worst < 0 ? [0, "good", "in sync"] : [STATES.length - worst, level, `${partitions.filter(test).length} ${text}`];
+}
+
+function explain(partitions) {
+  const refusing = partitions.filter((p) => p.refuses).length;
+  const moving = partitions.filter((p) => p.adding.length > 0).length;
+  return [refusing > 0 && h("p.bad", {}, `Writes with acks=all are refused in ${count(refusing, "partition")}: `,
+    "fewer replicas are in sync than min.insync.replicas."),
+  moving > 0 && note(["A ", link("reassignment", "operations"), ` is copying ${count(moving, "partition")}.`])];
 }
 
 const total = (values) => values.some((v) => v === undefined || Number.isNaN(v)) ? null : sum(values);
@@ -74,11 +94,12 @@ export function topics(_path, cluster) {
   const show = () => list.update(all.filter((t) => internal.checked || !t.internal));
   const internal = h("input", { type: "checkbox", oninput: show });
   const ratesOf = topicRates();
+  const partial = note("");
   return {
     title: "Topics",
     elements: [h("header", {}, h("h1", {}, "Topics"), h("label.check", {}, internal, "Show internal topics"),
       cluster.changes && button("Create topic", () => create(cluster))), list.element,
-    note("A size is that of one copy, on the leaders' disks.")],
+    note("A size is that of one copy, on the leaders' disks."), partial],
     async refresh(now) {
       cluster = now;
       if (Date.now() - sizes.ms > SIZES_MS) {
@@ -90,6 +111,8 @@ export function topics(_path, cluster) {
       all = found.map((t) => ({ ...t, health: health(t.partitions), bytes: sizeOf(t.partitions), rate: rates.get(t.name) }))
         .sort((a, b) => a.name < b.name ? -1 : 1);
       show();
+      fill(partial, found.pending && "What can lose records is not known in full yet: the other nodes' files are being read.");
+      return found.pending;
     },
   };
 }
@@ -117,9 +140,9 @@ export function topic([name], cluster) {
   const list = table({ label: "Partitions", empty: "", columns: [
     { title: "Partition", value: (p) => p.id, show: (p) => link(p.id, "topics", name, p.id) },
     { title: "Leader", value: (p) => p.leader, show: (p) => brokerLink(p.leader) },
-    { title: "Replicas", value: (p) => p.replicas.join(", ") },
+    { title: "Replicas", value: (p) => p.replicas.map((id) => p.adding.includes(id) ? `${id} (being added)` : id).join(", ") },
     { title: "ISR", value: (p) => p.isr.join(", "),
-      show: (p) => p.isr.length < p.replicas.length ? badge("warn", p.isr.join(", ") || "empty") : undefined },
+      show: (p) => isUnderReplicated(p) ? badge(health([p])[1], p.isr.join(", ") || "empty") : undefined },
     { title: "Start offset", numeric: true, value: (p) => p.start },
     { title: "End offset", numeric: true, value: (p) => p.end },
     { title: "Size", numeric: true, value: (p) => p.bytes, format: bytes }] });
@@ -130,11 +153,13 @@ export function topic([name], cluster) {
   const omitted = note("");
   const mark = h("span");
   const risk = h("p.exposure");
+  const states = h("div");
   const produce = produceButton(name);
   const tiers = topicTiers();
   const config = settings(TOPIC, name, cluster.changes);
   const remove = () => confirmDelete({
-    kind: "topic", name, cluster, consequence: "All its records will be lost.",
+    kind: "topic", name, cluster,
+    consequence: Object.hasOwn(INTERNAL_LOSS, name) ? `The cluster itself needs this topic. ${INTERNAL_LOSS[name]}` : "All its records will be lost.",
     async remove() {
       await change("DeleteTopics", { topicNames: [name], timeoutMs: TIMEOUT_MS });
       location.hash = address("topics");
@@ -143,9 +168,10 @@ export function topic([name], cluster) {
     title: name,
     elements: [h("header", {}, h("h1", {}, name), mark, messagesLink(name, ""),
       cluster.changes && [produce, button("Delete topic", remove)]),
-    risk, facts, section("Partitions", list.element), tiers.element, section("Groups", readers.element, omitted), config.element],
+    states, risk, facts, section("Partitions", list.element), tiers.element, section("Groups", readers.element, omitted), config.element],
     async refresh(now) {
-      const { partitions, readOnly, exposure } = await getTopic(name);
+      const { partitions, readOnly, exposure, pending } = await getTopic(name);
+      fill(states, explain(partitions));
       fill(mark, readOnlyBadge(readOnly));
       fill(risk, exposure !== undefined && `It can lose acknowledged records with ${exposure}.`);
       produce.hidden = readOnly !== undefined;
@@ -160,7 +186,7 @@ export function topic([name], cluster) {
       }), groups.missing ? "" : "No group reads this topic.");
       fill(omitted, groups.missing && GROUPS_MISSING);
       await tiers.refresh(rows, configs);
-      return groups.pending;
+      return groups.pending || pending;
     },
   };
 }
@@ -170,7 +196,7 @@ export function partition([name, text]) {
   const facts = h("div.tiles");
   const list = table({ label: "Replicas", empty: "", columns: [
     { title: "Broker", value: (r) => r.broker, show: (r) => brokerLink(r.broker) },
-    { title: "Role", value: (r) => r.role, show: (r) => r.role === "out of sync" ? badge("warn", r.role) : undefined },
+    { title: "Role", value: (r) => r.role, show: (r) => r.role === OUT_OF_SYNC ? badge("warn", r.role) : undefined },
     { title: "Directory", value: (r) => r.dir ?? "" },
     { title: "Size", numeric: true, value: (r) => r.bytes, format: bytes }] });
   const changes = history({ topic: name, partition: id });
@@ -187,7 +213,7 @@ export function partition([name, text]) {
       fill(facts, tiles([["Health", healthBadge([p])], ["Leader", brokerLink(p.leader)], ["ISR", brokerLinks(p.isr)],
         ["Start offset", number(p.start)], ["End offset", number(p.end)]]));
       list.update(p.replicas.map((broker) => ({ ...p.copies.find((c) => c.broker === broker && !c.future), broker,
-        role: broker === p.leader ? "leader" : p.isr.includes(broker) ? "follower" : "out of sync" })));
+        role: roleOf(p, broker) })));
     },
   };
 }

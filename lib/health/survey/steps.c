@@ -366,11 +366,11 @@ static enum survey_next take_watch(struct visit *visit, enum err e, const void *
     return SURVEY_NEXT;
 }
 
-/* ---- leases to stop, and recent failovers ---- */
+/* ---- leases to stop, recent failovers and quarantines ---- */
 
 static bool fill_leases(struct visit *visit, void *request)
 {
-    ((struct wire_describe_brokers_request *)request)->broker_ids_count = 0;
+    ((struct wire_describe_brokers_request *)request)->broker_ids_count = -1; /* all */
     /* If the step is skipped. An older broker would close the connection under Kafka's quorum. */
     visit->survey->run.facts.leases = (struct health_leases){.error = ERR_UNSUPPORTED_VERSION};
     return visit->quorum.error == ERR_NONE && offers(visit, WIRE_API_RESERVE_STOP, 0);

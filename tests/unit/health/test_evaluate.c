@@ -421,7 +421,23 @@ START_TEST(a_deposed_leader_is_a_warning_for_a_while_and_a_crash_is_none)
 }
 END_TEST
 
-UNIT_MAIN("evaluate", a_storm_is_named_and_not_the_network, a_wrong_ca_is_named_and_not_the_network,
+START_TEST(a_quarantine_explains_a_broker_that_is_out_of_sync)
+{
+    struct wire_describe_brokers_response_brokers broker = {.broker_id = 3};
+    struct wire_describe_brokers_response listed = {.brokers = &broker, .brokers_count = 1};
+    site_init(&s, SEPARATE);
+    s.facts.leases.listed = &listed;
+    s.partition.isr.count = 2;
+    expect("3", "its disk and the network");
+    broker.held_down_ms = 1000;
+    expect("3", "it has failed repeatedly, so it is in quarantine");
+    s.partition.isr.count = 3;
+    expect("", NULL);
+}
+END_TEST
+
+UNIT_MAIN("evaluate", a_quarantine_explains_a_broker_that_is_out_of_sync,
+          a_storm_is_named_and_not_the_network, a_wrong_ca_is_named_and_not_the_network,
           a_broker_without_dns_is_blamed_unless_the_name_is_of_a_dead_node,
           a_broker_that_only_old_connections_reach_is_named, refused_certificate_files_are_an_error,
           a_deposed_leader_is_a_warning_for_a_while_and_a_crash_is_none,
