@@ -102,7 +102,7 @@ PUBLIC = {
                  "journal/journal_checkpoint.h log/bulk_sync.h fs/writeback.h fs/unwritten.h "
                  "cleaning/empty_batches.h dir/synced_logs.h",
     "lib/store/fs": ["cause.h", "deferred.h", "disk_reserve.h", "files.h", "files_private.h",
-                     "fs.h", "fs_memory.h", "progress.h", "unwritten.h", "writeback.h"],
+                     "fs.h", "fs_memory.h", "progress.h", "shrink.h", "unwritten.h", "writeback.h"],
     "lib/store/dir": ["checkpoint.h", "checkpoint_merge.h", "dir.h", "epochs.h", "meta.h",
                       "snapshot.h", "snapshot_private.h", "synced_logs.h"],
     "lib/store/segment": ["again.h", "ahead.h", "batch_header.h", "damage.h", "disk_reader.h",
