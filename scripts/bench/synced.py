@@ -35,7 +35,7 @@ And:
   queue         50 share consumers read three partitions; then with an unsynced state topic
   idempotent    the row librdkafka with enable.idempotence; then one record to each of 1,002 logs
   perf-tool     kafka-producer-perf-test with its defaults, to one partition
-  busy-logs     one broker, and small batches to 3,000 logs of 192 KiB: device bytes for each byte
+  busy-logs     one broker, and small batches to 3,000 logs of 144 KiB: device bytes for each byte
   large         batches of 100 kB to 36 partitions at full speed
   lone          one write at a time; then 1,000 records a second, with the servers' CPU time
   retention     250,000 records of 100 B a second to six partitions with segments of 25 MB; then
@@ -362,8 +362,8 @@ def perf_tool(cluster: ModelCluster) -> Figures:
 def busy_logs(cluster: ModelCluster) -> Figures:
     topic = synced("busy", THREE_THOUSAND)._replace(replicas=1)
     cluster.prepare(topic)
-    for _ in range(3):  # a smaller segment defers no write
-        cluster.write_to_each(topic, records=64)
+    for _ in range(6):  # a smaller segment defers no write
+        cluster.write_to_each(topic, records=24)
     cluster.limit(CLOUD)
     before = cluster.disks[0].counters()[1]
     done = cluster.write(topic, "--total", 150 * topic.partitions)
