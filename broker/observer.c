@@ -2,6 +2,7 @@
 #include "broker/observer.h"
 
 #include "base/mem.h"
+#include "broker/heartbeat_mark.h"
 #include "broker/link/channel.h"
 #include "broker/metadata_mark.h"
 #include "broker/publish.h"
@@ -15,7 +16,8 @@ struct broker_observer {
     struct broker *broker;
     struct node *own; /* with a copy of the log; NULL: it follows the controller's */
     struct daemon_snapshots snapshots;
-    struct broker_metadata_mark *mark; /* NULL until the broker acts on metadata */
+    struct broker_dir_mark *mark; /* NULL until the broker acts on metadata */
+    struct broker_heartbeat_mark *heartbeat_mark;
 };
 
 #define REFUSE(why, e, ...) (buf_printf(why, __VA_ARGS__), (e))
@@ -72,6 +74,8 @@ static void on_commit(void *arg, const struct node_batch *batch)
 {
     struct broker_observer *observer = arg;
     const struct broker *broker = observer->broker;
+    broker_heartbeat_mark_replay(observer->heartbeat_mark,
+                                 broker_publisher_image(broker->publisher), batch);
     broker_publisher_commit(broker->publisher, batch);
     if (!is_no_op(batch)) {
         save_mark(observer);
@@ -191,6 +195,7 @@ enum err broker_observer_new(struct broker *broker, const struct broker_server_o
     observer->broker = broker;
     daemon_snapshots_init(&observer->snapshots, broker->loop, broker->settings, broker->log);
     struct node_mark mark = broker_metadata_mark_read(broker);
+    observer->heartbeat_mark = broker_heartbeat_mark_new(broker);
     if (broker->node == NULL) {
         struct arena arena = {0};
         enum err e = make_node(observer, options, &arena, why);
@@ -213,8 +218,9 @@ void broker_observer_start(struct broker_observer *observer)
 
 void broker_observer_save_marks(struct broker_observer *observer)
 {
-    observer->mark = broker_metadata_mark_new(observer->broker);
+    observer->mark = broker_dir_mark_new(observer->broker, STORE_METADATA_MARK_FILE);
     save_mark(observer);
+    broker_heartbeat_mark_take_over(observer->heartbeat_mark);
 }
 
 void broker_observer_free(struct broker_observer *observer)
@@ -226,6 +232,7 @@ void broker_observer_free(struct broker_observer *observer)
         node_follow(observer->broker->node, NULL);
     }
     node_free(observer->own);
-    broker_metadata_mark_free(observer->mark);
+    broker_dir_mark_free(observer->mark);
+    broker_heartbeat_mark_free(observer->heartbeat_mark);
     mem_free(observer);
 }

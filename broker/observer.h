@@ -17,7 +17,8 @@ enum err broker_observer_new(struct broker *broker, const struct broker_server_o
 /* Begins to hear. */
 void broker_observer_start(struct broker_observer *observer);
 
-/* The broker acts on metadata from now on, so it records what it sees (metadata_mark.h). */
+/* The broker acts on metadata from now on, so it records what it sees (metadata_mark.h) and that it
+ * runs (heartbeat_mark.h). Call before broker_synced_logs_confirm(). */
 void broker_observer_save_marks(struct broker_observer *observer);
 
 /* NULL is allowed. */

@@ -100,6 +100,9 @@ REAL_NODES = [
                "in turn, for ten minutes.", ci="one round of kills"),
     end_to_end("restart-orders", "No listed order of stops, crashes and disk changes loses a "
                "committed record.", "e2e-programs build/released/8147e975/bin", ci="a few orders"),
+    end_to_end("intact", "An old snapshot of a running broker does not lead, and a broker that has "
+               "only lost its power does.", "e2e-programs",
+               ci="all but the cases that wait for long"),
     end_to_end("mirror-faults", "Mirrors cope with a bad source, restarts, tiers and queues.",
                small=cases(30, "test_mirror_faults",
                            "the_gap_survives a_tiered_copy a_deleted_topic returns_with_other")),

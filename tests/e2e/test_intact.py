@@ -5,14 +5,17 @@ import re
 import shutil
 from pathlib import Path
 
+from advice import night_case
 from batches import batch
 from lib import BIN, NEVER, Cluster, case, create_topic, main, produce_all, read_all, wait_for
+from old_image import take_image
 from own_nodes import must
 from released.builds import bin_of
 from released.cases import case_with_last_release
 from synced_logs import wait_until_listed
 
 RECORDS = [{"value": b"x"}] * 10
+OUTDATED = "log directory is older than the broker's last run"
 NEXT = (1).to_bytes(8, "big") + batch([0], value=b"x" * 100)[8:]
 TAILS = {"torn": NEXT[:-1], "torn-header": NEXT[:30], "garbage": b"\1" * 100,
          "unwritten": bytes(999),
@@ -88,6 +91,64 @@ def the_setting_alone_is_no_evidence() -> None:
     cluster.start("broker-1")
     cluster.wait_until_whole()
     assert "intact" in unclean(cluster)
+
+
+def let_pass(cluster: Cluster, seconds: int) -> None:
+    """By the metadata log, to which an idle controller appends two records a second."""
+    def end() -> int:
+        status = cluster.quorum(cluster.quorum_address(cluster.voters[-1]))
+        return int(status["highWatermark"]) if status else 0
+    last = wait_for(end, 30, "the quorum") + 2 * seconds
+    wait_for(lambda: end() >= last, 3 * seconds, f"{seconds} s of metadata")
+
+
+def cut_power_long_after_an_image(cluster: Cluster) -> None:
+    """Broker 3 led last, broker 2 is eligible, and only they have the records since the image."""
+    cluster.start()
+    create_topic(cluster, "t", 1, 3)
+    produce_all(cluster, "t", RECORDS)
+    wait_until_listed(cluster, 1)
+    cluster.stop("broker-1")
+    take_image(cluster)
+    produce_all(cluster, "t", RECORDS)
+    let_pass(cluster, 100)
+    for node in sorted(cluster.up):
+        cluster.pause(node)
+    cluster.kill()
+
+
+@night_case
+def an_old_snapshot_of_a_running_broker_is_not_intact() -> None:
+    cluster = Cluster("snapshot", controllers=1, controller=["craft.unclean.recovery.wait.ms=1000"])
+    cut_power_long_after_an_image(cluster)
+    shutil.rmtree(Path(cluster.dir, "broker-3"))
+    Path(cluster.dir, "image").rename(Path(cluster.dir, "broker-3"))
+    for node in "controller-1", "broker-1", "broker-3":
+        cluster.start(node)
+    wait_for(lambda: cluster.unfenced() == {1, 3}, 60, "brokers 1 and 3")
+    let_pass(cluster, 10)
+    assert cluster.metadata("t").partitions[0].leader == -1
+    assert OUTDATED in cluster.log_text("broker-3")
+    cluster.start("broker-2")
+    cluster.wait_until_whole()
+    assert len(read_all(cluster, "t")[0]) == 2 * len(RECORDS)
+
+
+@night_case
+def a_power_cut_after_a_long_run_is_no_snapshot() -> None:
+    for cluster in Cluster("cut", controllers=1), Cluster("combined", controllers=0, combined=3):
+        cut_power_long_after_an_image(cluster)
+        if cluster.controllers:  # a broker has never synced its metadata log
+            log = "__cluster_metadata-0"
+            shutil.copytree(Path(cluster.dir, "image", log), Path(cluster.dir, "broker-3", log),
+                            dirs_exist_ok=True)
+        for node in *cluster.controllers, "broker-1", "broker-3":
+            cluster.start(node)
+        wait_for(lambda: cluster.unfenced() == {1, 3}, 60, "brokers 1 and 3")
+        wait_for(lambda: len(cluster.metadata("t").partitions[0].isrs) == 2, 60, "a leader")
+        assert len(read_all(cluster, "t")[0]) == 2 * len(RECORDS)
+        assert OUTDATED not in cluster.log_text("broker-3")
+        cluster.stop()
 
 
 def run_from(cluster: Cluster, programs: str) -> None:

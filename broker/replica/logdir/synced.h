@@ -7,6 +7,7 @@
  * At the next start a listed log is *intact* if
  * - the file has the broker's previous epoch: the process of that registration wrote or confirmed
  *   it, and no other has had the log since,
+ * - the directory is no snapshot from long before that process ended (broker/heartbeat_mark.h),
  * - the journal was replayed completely (an incomplete replay removes the file),
  * - the log is in the directory that the metadata name,
  * - its recovery dropped nothing but an append that was never synced,
@@ -30,6 +31,9 @@ void broker_synced_logs_start(struct broker *broker);
 
 /* After the work queues of the replicas were freed. */
 void broker_synced_logs_free(struct broker *broker);
+
+/* Before broker_synced_logs_confirm(): no log in that directory is intact. */
+void broker_synced_logs_discard(const struct broker_dir *dir);
 
 /* Before any log is opened, with the epoch of the registration before this one; -1: unknown. */
 void broker_synced_logs_confirm(struct broker *broker, const struct metadata_image *image,

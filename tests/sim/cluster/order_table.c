@@ -329,6 +329,29 @@ static void quiet(struct sim_world *world, const struct sim_order *order)
     world->quiet = true;
 }
 
+static void expect_intact(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machines list;
+    sim_word_machines(world, order->argv[1], NULL, &list);
+    const struct metadata_topic *topic =
+        metadata_topic_by_name(sim_checks_image(world->checks), slice_str(order->argv[2]));
+    ASSERT(topic != NULL);
+    bool is_expected = strcmp(order->argv[3], "all") == 0;
+    for (int k = 0; k < list.count; k++) {
+        const struct sim_machine *m = list.at[k];
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            struct broker_server_partition view;
+            int32_t leader = metadata_partition(topic, i)->leader;
+            if (m->broker == NULL ||
+                !broker_server_partition_find(m->broker, topic->id, i, &view) ||
+                view.is_intact != is_expected || leader >= 0) {
+                sim_fail(world, "ExpectedIntact: a replica is not judged as the scenario says",
+                         "%s %s-%d, leader %d", m->name, order->argv[2], i, leader);
+            }
+        }
+    }
+}
+
 static void note(struct sim_world *world, const struct sim_order *order)
 {
     (void)world;
@@ -402,6 +425,7 @@ static const struct sim_order_kind kinds[] = {
     {"expect-free", 3, 3, expect_free},
     {"expect-takeovers", 2, 2, expect_takeovers},
     {"expect-leader", 3, 4, expect_leader},
+    {"expect-intact", 4, 4, expect_intact},
     {"store", 4, 4, sim_order_store},
     {"load", 3, SIM_ARGS_MAX, load},
     {"progress-within", 2, 2, sim_order_progress},

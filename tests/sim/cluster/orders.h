@@ -56,6 +56,7 @@
  *     expect-free MM BYTES              so much of the disk is free
  *     expect-takeovers N                so many followers have replaced their leaders
  *     expect-leader MM TOPIC [loss]     one of them leads each partition; and a loss is recorded
+ *     expect-intact MM TOPIC all|none   their replicas count as intact, and none leads yet
  *     store MM slow TIMES · store MM away 1|0      their requests to the object store
  *     store MM errors PERCENT · store MM garble PERCENT · store MM page KEYS
  *     load CLIENT KIND …                load.h
