@@ -132,14 +132,14 @@ PUBLIC = {
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h",
                   "history.h", "scrub.h", "space.h"],
     "lib/daemon": "daemon.h format/format_logs.h format/format_state.h front/front.h "
-                  "front/query.h front/wildcard.h "
+                  "format/format_voters.h front/query.h front/wildcard.h "
                   "front/groups_file.h isr_log.h "
                   "settings/jvm_options.h migration.h login/node_login.h settings/providers.h "
                   "http/quorum_report.h settings/settings_load.h",
     "lib/daemon/settings": ["alter.h", "jvm_options.h", "limits.h", "loggers.h", "providers.h",
                             "settings_load.h", "trial.h"],
-    "lib/daemon/format": ["format.h", "format_logs.h", "format_state.h"],
     "lib/daemon/login": ["logins.h", "login_scram.h", "node_login.h"],
+    "lib/daemon/format": ["format.h", "format_logs.h", "format_state.h", "format_voters.h"],
     "lib/daemon/front": ["door.h", "front.h", "groups_file.h", "query.h", "secure.h"],
     "lib/daemon/metrics": ["metrics.h"],
     "lib/daemon/http": ["pages.h", "quorum_report.h"],

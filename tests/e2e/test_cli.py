@@ -16,12 +16,14 @@ from confluent_kafka import Consumer
 
 from cli_lib import FAILED, OK, USAGE, at, craft, json_at, json_lines, rows, topic_of
 from lib import BIN, DIR, ROOT, case, main, new_topic, produce_all, read_all, unique, wait_for
+from ports import free_port
 from relay import relay
 
 CLUSTER_ID = "MTExMTExMTExMTExMTExMQ"
 OTHER_ID = "MjIyMjIyMjIyMjIyMjIyMg"
 DIRECTORIES = ["pMyjhhPRSNaOYp0PMSGYFw", "wMQZ1zGcRPmvPKwGHlmC2A"]
-FIRST_VOTERS = f"3001@127.0.0.1:1:{DIRECTORIES[0]},3002@[::1]:2:{DIRECTORIES[1]}"
+PORTS = free_port(), free_port()  # formatting asks the first voters
+FIRST_VOTERS = f"3001@127.0.0.1:{PORTS[0]}:{DIRECTORIES[0]},3002@[::1]:{PORTS[1]}:{DIRECTORIES[1]}"
 
 
 def wait_for_exit(attempt):
@@ -305,11 +307,12 @@ def voters_of(log_dir):
 @case
 def first_controllers_agree_on_the_voters(cluster):
     for node_id in (3001, 3002):
-        path, log_dir = settings("voters", "controller", node_id)
+        path, log_dir = settings("voters", "controller", node_id,
+                                 **{"controller.quorum.bootstrap.servers": f"127.0.0.1:{PORTS[0]}"})
         format_node(path, CLUSTER_ID, "--initial-controllers", FIRST_VOTERS)
         meta = files_in(log_dir)["meta.properties"].decode()
-        assert voters_of(log_dir) == {3001: [DIRECTORIES[0], [("127.0.0.1", 1)]],
-                                      3002: [DIRECTORIES[1], [("::1", 2)]]}
+        assert voters_of(log_dir) == {3001: [DIRECTORIES[0], [("127.0.0.1", PORTS[0])]],
+                                      3002: [DIRECTORIES[1], [("::1", PORTS[1])]]}
         assert f"directory.id={DIRECTORIES[node_id - 3001]}" in meta, meta
 
 

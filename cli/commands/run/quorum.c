@@ -1,6 +1,7 @@
 /* See quorum.h. */
 #include "cli/commands/run/quorum.h"
 
+#include "cli/commands/format/returning.h"
 #include "cli/commands/run/environment.h"
 #include "cli/commands/run/peers.h"
 #include "daemon/daemon.h"
@@ -10,6 +11,7 @@
 
 #define JOIN "--no-initial-controllers"
 #define VOTERS "controller.quorum.voters"
+#define AUTO_JOIN "controller.quorum.auto.join.enable"
 #define SERVERS "controller.quorum.bootstrap.servers"
 
 static struct run_survey read_settings(struct cli *cli, const struct settings *settings)
@@ -80,6 +82,27 @@ static void need(struct cli *cli, enum err e, const char *verb, const char *path
     }
 }
 
+static const char *marker_in(struct cli *cli, const char *dir)
+{
+    return arena_printf(&cli->arena, "%s/" FORMAT_DYNAMIC_FILE, dir);
+}
+
+static void mark_dynamic(struct cli *cli, const char *dir)
+{
+    const char *marker = marker_in(cli, dir);
+    if (daemon_format_make_dir(store_fs_posix(), dir, &cli->why) != ERR_NONE) {
+        cli_fail_why(cli);
+    }
+    need(cli, store_fs_write_file(store_fs_posix(), marker, slice_str(""), true), "write", marker);
+}
+
+static void join_by_default(struct cli *cli, struct run_plan *plan, struct settings *settings)
+{
+    if (!settings_is_set(settings, AUTO_JOIN)) {
+        set(cli, plan, settings, AUTO_JOIN, "true");
+    }
+}
+
 void run_quorum_prepare(struct cli *cli, struct run_plan *plan, struct settings *settings)
 {
     const struct store_fs *fs = store_fs_posix();
@@ -90,21 +113,36 @@ void run_quorum_prepare(struct cli *cli, struct run_plan *plan, struct settings 
                     !settings_is_set(settings, "craft.migration.cluster.id"),
                 "--peers is not for a migration, or for a node that skips formatting");
     struct run_survey survey = read_settings(cli, settings);
-    const char *marker = arena_printf(&cli->arena, "%s/" FORMAT_DYNAMIC_FILE, dir);
     if (format_state_is_unused(fs, dir)) {
         enum run_step step = run_peers_await(cli, settings, &survey);
-        if (daemon_format_make_dir(fs, dir, &cli->why) != ERR_NONE) {
-            cli_fail_why(cli);
-        }
         if (step != RUN_STEP_REPLACE_STATIC) {
-            need(cli, store_fs_write_file(fs, marker, slice_str(""), true), "write", marker);
+            mark_dynamic(cli, dir);
             add_format_arg(cli, plan, step == RUN_STEP_FOUND ? "--standalone" : JOIN);
         }
     }
-    if (store_fs_exists(fs, marker)) {
+    if (store_fs_exists(fs, marker_in(cli, dir))) {
         use_bootstrap_servers(cli, plan, settings);
     }
-    if (!settings_is_set(settings, "controller.quorum.auto.join.enable")) {
-        set(cli, plan, settings, "controller.quorum.auto.join.enable", "true");
+    join_by_default(cli, plan, settings);
+}
+
+void run_quorum_rejoin(struct cli *cli, struct run_plan *plan, struct settings *settings,
+                       struct daemon_format_options *options)
+{
+    const char *dir = daemon_metadata_dir(settings, &cli->arena);
+    if (options->quorum != DAEMON_FORMAT_INITIAL || dir == NULL) {
+        return;
+    }
+    if (format_is_returning_voter(cli, options)) {
+        cli_say(cli,
+                "the volume is empty, but this controller has run in the cluster before, so it "
+                "joins as a new voter. With " AUTO_JOIN "=false, run `craft quorum replace %" PRId32
+                "`",
+                settings_int(settings, "node.id"));
+        mark_dynamic(cli, dir);
+    }
+    if (store_fs_exists(options->fs, marker_in(cli, dir))) {
+        options->quorum = DAEMON_FORMAT_JOIN;
+        join_by_default(cli, plan, settings);
     }
 }

@@ -7,9 +7,15 @@
 
 #include "cli/commands/run/container.h"
 #include "cli/frame/cli.h"
+#include "daemon/format/format.h"
 
 /* Waits until the volume may be formatted, if it is empty. Then adapts the options of formatting,
  * and the settings in both `plan` and `settings`. Errors end the command. */
 void run_quorum_prepare(struct cli *cli, struct run_plan *plan, struct settings *settings);
+
+/* Also without --peers: a first voter of --initial-controllers that the quorum knows already joins
+ * with a new directory id instead. Its volume remembers that for later starts. */
+void run_quorum_rejoin(struct cli *cli, struct run_plan *plan, struct settings *settings,
+                       struct daemon_format_options *options);
 
 #endif

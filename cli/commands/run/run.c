@@ -123,7 +123,7 @@ static void say(void *cli, const char *line)
     cli_say(cli, "%s", line);
 }
 
-static void format(struct cli *cli, const struct run_plan *plan, const struct settings *settings)
+static void format(struct cli *cli, struct run_plan *plan, struct settings *settings)
 {
     struct args args = {0};
     read_format_args(cli, plan, &args);
@@ -154,6 +154,7 @@ static void format(struct cli *cli, const struct run_plan *plan, const struct se
             first_users_write(cli, slice_str(plan->users[i].name),
                               slice_str(plan->users[i].password), users + options.user_count);
     }
+    run_quorum_rejoin(cli, plan, settings, &options);
     enum err e = daemon_format(&options, &cli->why);
     if (e == ERR_CONFIG && strstr(arena_str(&cli->arena, buf_slice(&cli->why)), "--") != NULL) {
         buf_put_str(&cli->why, ". Options of formatting go into STORAGE_FORMAT_ARGS");
@@ -231,8 +232,8 @@ static void take_volume(struct cli *cli)
 }
 
 /* A controller formats itself, if ZooKeeper shows that it never had a log. */
-static void prepare_rolling_broker(struct cli *cli, const struct run_plan *plan,
-                                   const struct settings *settings)
+static void prepare_rolling_broker(struct cli *cli, struct run_plan *plan,
+                                   struct settings *settings)
 {
     if (plan->volume == RUN_VOLUME_OF_KAFKA) {
         take_volume(cli);

@@ -1,4 +1,4 @@
-/* The first voters of a quorum, for format.c. */
+/* The first voters of a quorum, as the options of formatting name them. */
 #ifndef DAEMON_FORMAT_VOTERS_H
 #define DAEMON_FORMAT_VOTERS_H
 
