@@ -1,7 +1,7 @@
 /* The settings that a seed changes under load, or gives to some brokers only. */
 #include "tests/sim/cluster/draw_dice.h"
 
-/* G-SYNCED: a seed whose brokers all sync lets them lose their power together, so it keeps
+/* G-DURABLE: a seed whose brokers all sync lets them lose their power together, so it keeps
  * flush.messages=1. */
 static bool may_vary(const struct draw *d, const char *name)
 {

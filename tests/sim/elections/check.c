@@ -96,8 +96,11 @@ static void check_loss(struct move *m, const struct control *before)
     const struct log *elected = &s->replicas[s->control.leader].log;
     bool has_waited = false;
     bool is_late = false;
-    bool looks_unused = s->swapped && has(before->elr, s->control.leader);
+    bool was_eligible = has(before->elr, s->control.leader);
+    bool looks_unused = s->swapped && (was_eligible || s->replicas[s->control.leader].intact);
     for (int b = 0; b < BROKERS; b++) {
+        looks_unused &=
+            was_eligible || !has(before->replicas, b) || before->reports[b] == REPORT_ANSWERED;
         has_waited |= s->replicas[b].waited;
         looks_unused &= s->replicas[b].log.count == 0;
     }

@@ -105,7 +105,7 @@ void check_altered_election(struct sim_checks *checks, const struct metadata_par
         broker_server_partition_find(m->broker, p->topic_id, p->index, &view) && view.log != NULL &&
         !covers_committed(p, view.log) && !check_has_whole_holder(checks, p, d)) {
         p->may_have_lost = true;
-        check_give_up(checks, p, CHECK_LOST, "X-ALL-LOSSY");
+        check_give_up(checks, p, CHECK_LOST, "X-LATE-REPLICA");
     }
 }
 

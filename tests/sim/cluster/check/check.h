@@ -14,7 +14,7 @@
  * metadata.c (G-METADATA): ImageIsReplay, EncodingIsOfItsLevel, MonotonicPartitionEpoch,
  * OneLeaderPerLeaderEpoch, IsrWithinReplicas, LeaderInIsr, FencedNeverLeads, FencedNeverInIsr.
  *
- * partition.c (G-DURABLE, G-SYNCED, G-OFFSET, G-ELECTION): LogMatching, HighWatermarkWithinLog,
+ * partition.c (G-DURABLE, G-OFFSET, G-ELECTION): LogMatching, HighWatermarkWithinLog,
  * MonotonicHighWatermark, CommittedNotTruncated, LeadersAreElected, LeaderCompleteness,
  * LeaderCandidateCompleteness (ISR and ELR have what is committed or acknowledged),
  * ReplicationQuorumSuperset (a leader waits for all that may lead after it), EpochsWithinLog,

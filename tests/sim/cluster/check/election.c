@@ -17,7 +17,7 @@ bool check_is_recovering(const struct check_partition *p, const struct sim_machi
     return m->tainted && p->replicas[m->index].recovered_from != m->losses;
 }
 
-/* What is synced is lost only with a bad disk. With flush.messages=1 that is all (G-SYNCED). */
+/* What is synced is lost only with a bad disk. With flush.messages=1 that is all (G-DURABLE). */
 bool check_is_lossy(const struct check_partition *p, const struct sim_machine *m)
 {
     bool is_synced = p->flushes || p->replicas[m->index].spared_at == m->losses;
