@@ -1,5 +1,6 @@
 /* The watchdog of the disks, with real threads whose file calls the test holds. The test ticks it.
  */
+#include <sched.h>
 #include <semaphore.h>
 
 #include "base/system.h"
@@ -239,6 +240,30 @@ START_TEST(slow_calls_are_no_hang_for_their_job_or_those_behind_it)
         hold_next_call();
     }
     release_and_stop();
+}
+END_TEST
+
+static enum err sync_for_a_millisecond(void *state, int fd)
+{
+    int64_t until_us = net_now_us(f.broker.loop) + 1000;
+    while (net_now_us(f.broker.loop) < until_us) {
+        sched_yield();
+    }
+    return gate.real->sync(state, fd);
+}
+
+START_TEST(syncs_are_no_longer_brief_after_many_of_a_millisecond)
+{
+    start(FIXTURE_ME, SYNCED, false);
+    ck_assert(disk_watchdog_syncs_are_brief(f.r->dir));
+    fixture_settle(&f);
+    gate.ops.sync = sync_for_a_millisecond;
+    for (int i = 0; i < 40; i++) {
+        append();
+        fixture_settle(&f);
+    }
+    ck_assert(!disk_watchdog_syncs_are_brief(f.r->dir));
+    fixture_stop(&f);
 }
 END_TEST
 
@@ -547,6 +572,7 @@ int main(void)
     tcase_add_test(tc, background_work_counts_from_when_a_sync_waits_behind_it);
     tcase_add_test(tc, one_call_hangs_while_others_of_its_queue_end);
     tcase_add_test(tc, a_disk_is_saturated_by_its_appends_or_for_the_time_of_a_large_flush);
+    tcase_add_test(tc, syncs_are_no_longer_brief_after_many_of_a_millisecond);
     tcase_add_test(tc, a_disk_stays_hung_when_nobody_waits_any_more);
     tcase_add_test(tc, a_disk_stays_hung_until_a_call_returns_in_time);
     tcase_add_loop_test(tc, only_background_tasks_pause_and_only_beside_writes, 0, 2);
