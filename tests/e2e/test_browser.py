@@ -398,7 +398,8 @@ def following_shows_the_newest_at_any_rate_and_counts_the_rest(cluster: Cluster)
             window.received = 0;
             window.fetch = async (...request) => {
                 const response = await send(...request);
-                received += (await response.clone().json()).messages?.length ?? 0;
+                const { messages = [] } = await response.clone().json();
+                received += messages.length;
                 return response;
             }""")
         browser.press("Follow live", "SPACE")
