@@ -162,7 +162,7 @@ struct group_resolved group_subscribed_resolve(struct group_subscribed *all,
     return all->resolved;
 }
 
-void group_subscribed_note_deletion(struct group_subscribed *all, struct slice name)
+void group_subscribed_note_absence(struct group_subscribed *all, struct slice name)
 {
     struct counted_name *n = map_get(&all->names, name);
     if (n != NULL) {

@@ -37,11 +37,10 @@ struct group_resolved group_subscribed_resolve(struct group_subscribed *all,
                                                const struct group_shard *shard);
 
 /* Has the topic appeared while its name was subscribed? That is not stored, so a new coordinator
- * knows it only if it has found the name without a topic, or notes the deletion of an earlier one.
- */
+ * knows it only if it has found the name without a topic, or notes that it was so before. */
 bool group_subscribed_precedes(const struct group_subscribed *all,
                                const struct metadata_topic *topic);
-void group_subscribed_note_deletion(struct group_subscribed *all, struct slice name);
+void group_subscribed_note_absence(struct group_subscribed *all, struct slice name);
 
 /* The names may repeat and have any order. True if the subscription has changed. */
 bool group_subscription_set(struct group_subscribed *all, struct group_subscription *s,

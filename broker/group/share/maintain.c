@@ -15,7 +15,7 @@ static bool forget_deleted_topics(struct step *s, struct share_group *sg)
     size_t at = 0;
     for (struct share_group_topic *t; (t = map_next(&sg->topics, &at)) != NULL;) {
         if (group_topic_by_id(s->shard, t->id) == NULL) {
-            group_subscribed_note_deletion(&sg->subscribed, t->name);
+            group_subscribed_note_absence(&sg->subscribed, t->name);
             share_group_topic_remove(sg, t);
         } else {
             deleting = deleting || t->deleting;
@@ -26,6 +26,29 @@ static bool forget_deleted_topics(struct step *s, struct share_group *sg)
     }
     group_change_finish(&c, NULL, NULL);
     return deleting;
+}
+
+/* The stored hash covers the subscribed topics that the last coordinator had seen. If those that
+ * have state account for it, the others have appeared since. */
+void share_group_note_new_topics(struct share_group *sg)
+{
+    const struct group_shard *shard = sg->group->shard;
+    struct group_resolved topics = group_subscribed_resolve(&sg->subscribed, shard);
+    struct group_known_topic *old = mem_zalloc(topics.count, sizeof *old);
+    size_t count = 0;
+    for (size_t i = 0; i < topics.count; i++) {
+        if (share_group_topic_find(sg, topics.at[i].id) != NULL) {
+            old[count++] = topics.at[i];
+        }
+    }
+    bool are_others_new = group_topics_hash(old, count) == sg->metadata_hash;
+    for (size_t i = 0; are_others_new && i < topics.count; i++) {
+        if (!group_topics_have(old, count, topics.at[i].id)) {
+            group_subscribed_note_absence(&sg->subscribed,
+                                          group_topic_by_id(shard, topics.at[i].id)->name);
+        }
+    }
+    mem_free(old);
 }
 
 /* A partition that has appeared while members subscribed to its topic's name starts at 0, or its

@@ -174,6 +174,8 @@ void share_group_job_abandon(struct step *s, struct share_group *sg, enum err er
 
 /* At a heartbeat: reads the summaries, if that is due. */
 void share_group_maybe_audit(struct step *s, struct share_group *sg);
+/* After a load, before any heartbeat: finds the topics that appeared under their subscribers. */
+void share_group_note_new_topics(struct share_group *sg);
 /* The `maintain` timer has fired. */
 void share_group_maintain(struct step *s, struct share_group *sg);
 

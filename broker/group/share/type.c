@@ -14,6 +14,7 @@ static void loaded(struct step *s, struct group *g)
         share_member_touch(s, m);
     }
     sg->used_epoch = sg->epoch;
+    share_group_note_new_topics(sg);
     share_group_schedule(s, sg, 0);
 }
 
