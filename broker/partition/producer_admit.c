@@ -182,6 +182,17 @@ static enum err admit_first(struct producers *ps, const struct producer_request 
     return ERR_NONE;
 }
 
+/* The last stored batch is of an ended transaction, so a pending one may have its sequence again.
+ * But if an earlier leader has stored it, it may be the pending one itself. That suspicion must not
+ * cost a client that rebuilds its batches a retry. */
+static bool may_only_seem_to_follow(const struct producer *p, const struct producer_request *rq)
+{
+    bool begins_txn = rq->origin.connection != 0 && p->txn == NULL;
+    bool is_inherited =
+        p->batches[p->batches_count - 1].first_offset < rq->leader.epoch_start_offset;
+    return begins_txn && rq->origin.needs_predecessor && !(is_inherited && rq->origin.may_rebuild);
+}
+
 enum err producer_admit(struct producers *ps, const struct producer_request *rq,
                         const struct producer_batch **known)
 {
@@ -192,7 +203,5 @@ enum err producer_admit(struct producers *ps, const struct producer_request *rq,
     if (p == NULL || p->batches_count == 0) {
         return admit_first(ps, rq);
     }
-    /* Its sequence may only seem to follow: the last stored batch is of an ended transaction. */
-    bool begins_txn = rq->origin.connection != 0 && p->txn == NULL;
-    return begins_txn && rq->origin.needs_predecessor ? ERR_OUT_OF_ORDER_SEQUENCE_NUMBER : ERR_NONE;
+    return may_only_seem_to_follow(p, rq) ? ERR_OUT_OF_ORDER_SEQUENCE_NUMBER : ERR_NONE;
 }

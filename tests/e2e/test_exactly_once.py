@@ -86,6 +86,27 @@ def a_batch_does_not_overtake_one_with_a_used_sequence(cluster: Cluster) -> None
     producer.end(commits=False)
 
 
+@case
+def kafkajs_is_not_refused_by_a_leader_that_returns(cluster: Cluster) -> None:
+    """It sends no name. Its retry spreads the records over the partitions anew, and loses some."""
+    producer = Pipeliner(cluster)
+    first = cluster.leader_of(producer.topic, 0)
+    with cluster.connect(cluster.port(first)) as connection:
+        producer.begin()
+        producer.write(connection, 0, b"first")
+        once.move(cluster, producer.topic)
+        assert producer.send(connection, 1, b"second") == Error.NOT_LEADER_OR_FOLLOWER
+        with producer.connect() as elsewhere:
+            producer.write(elsewhere, 1, b"second")
+        producer.end(commits=True)
+        once.move(cluster, producer.topic, first)
+        wait_for(lambda: once.producers_of(cluster, first, producer.topic), 60, "it leads again")
+        producer.begin()
+        assert producer.send(connection, 2, b"third") == Error.NONE
+    producer.end(commits=True)
+    assert read_to_end(cluster, producer.topic) == ["first", "second", "third"]
+
+
 def add(name: str, library: once.Library, scenario: once.Scenario) -> None:
     def run(cluster: Cluster) -> None:
         scenario(cluster, library)

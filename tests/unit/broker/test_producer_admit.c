@@ -184,6 +184,23 @@ START_TEST(a_transaction_does_not_begin_behind_a_pending_batch)
 }
 END_TEST
 
+START_TEST(a_client_that_rebuilds_is_not_refused_for_what_another_leader_has_stored)
+{
+    struct world w = world_of(true, false);
+    w.origin.may_rebuild = true;
+    EXPECT(w, 0, 0, ERR_NONE);
+    end(&w);
+    w.origin.needs_predecessor = true;
+    EXPECT(w, 1, 1, GAP);
+    w.leader.epoch_start_offset = w.end_offset;
+    w.origin.may_rebuild = false;
+    EXPECT(w, 1, 1, GAP);
+    w.origin.may_rebuild = true;
+    EXPECT(w, 1, 1, ERR_NONE);
+    producers_fini(&w.ps);
+}
+END_TEST
+
 START_TEST(an_unknown_producer_sends_a_later_sequence_twice)
 {
     for (int transactional = 0; transactional <= 1; transactional++) {
@@ -227,4 +244,5 @@ UNIT_MAIN("producer admit", a_batch_on_a_connection_that_was_left_is_refused,
           a_true_retry_passes_after_a_snapshot_was_loaded,
           other_clients_use_a_sequence_again_on_a_new_connection,
           a_transaction_does_not_begin_behind_a_pending_batch,
+          a_client_that_rebuilds_is_not_refused_for_what_another_leader_has_stored,
           an_unknown_producer_sends_a_later_sequence_twice, senders_are_bounded_and_expire)
