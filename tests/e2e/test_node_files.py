@@ -159,4 +159,23 @@ def a_topic_never_takes_the_directory_of_another_spelling() -> None:
         assert f"closed dir={top}/data clean=1" in node.log(), node.log()
 
 
+@case
+def a_move_to_the_directory_of_another_spelling_is_refused() -> None:
+    top = fresh_dir("case-move")
+    with scope():
+        node = combined(f"{top}/node", f"{top}/a,{top}/b")
+        node.format("--standalone")
+        start(node)
+        for topic in "Orders", "orders":
+            must("craft", "topic", "create", topic, "-b", node.address)
+            produce(node, topic)
+        source, target = (next(Path(top).glob(f"?/{t}-0")).parent for t in ("orders", "Orders"))
+        os.symlink("meta.properties", target / "META.PROPERTIES")
+        os.symlink("Orders-0", target / "orders-0")
+        drain = tool("craft", "broker", "drain-dir", "1", str(source), "-b", node.address)
+        assert drain.returncode == 1 and "move: begun" not in node.log(), drain
+        node.wait_for_line("this is the directory Orders-0 of another topic")
+        assert count(node, "Orders") == count(node, "orders") == 1
+
+
 main(own_clusters=True)

@@ -160,7 +160,7 @@ static enum err create_log(struct replica_move *move)
     if (e == ERR_IO || e == ERR_NOT_FOUND) {
         broker_dir_fail(to, store_failure("a future log cannot be created", e).text);
     }
-    return ERR_KAFKA_STORAGE_ERROR;
+    return e == ERR_INVALID_TOPIC_EXCEPTION ? e : ERR_KAFKA_STORAGE_ERROR; /* clients retry that */
 }
 
 /* A restart takes a future log in the directory that the metadata name for one that has caught up.
