@@ -348,6 +348,13 @@ def an_added_disk_fills(_: Cluster) -> None:
     if disk.free < disk.total * 0.89:
         assert at(cluster, "broker", "balance-dirs", "1")[0].startswith("0 ")
     at(cluster, "config", "unset", "defaults", "craft.balancer.disk.percent")
+    obstacles = [Path(other, f"{topic}-{n}") for other in others for n in range(12)]
+    for obstacle in obstacles:
+        (obstacle / "in-the-way").mkdir(parents=True)
+    said = at(cluster, "broker", "balance-dirs", "1", status=FAILED)[1]
+    assert "8 of 8 moves have failed" in said, said
+    for obstacle in obstacles:
+        shutil.rmtree(obstacle)
     with writes(cluster, topic):
         assert at(cluster, "broker", "balance-dirs", "1")[0].startswith("8 ")
     assert counts() == [4, 4, 4] and at(cluster, "broker", "balance-dirs", "1")[0].startswith("0 ")

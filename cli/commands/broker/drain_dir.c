@@ -226,6 +226,20 @@ static int32_t count_moving(struct cli *cli, int32_t broker)
     return count;
 }
 
+/* Counts the replicas that move_one() has sent away, and that are still in their directory. */
+static int32_t count_failed(struct cli *cli, const struct log_dirs *planned)
+{
+    struct log_dirs now = describe(cli, planned->broker);
+    int32_t count = 0;
+    for (int32_t i = 0; i < planned->count && i < now.count; i++) {
+        for (int32_t k = 0; k < planned->items[i].partition_count; k++) {
+            const struct log_dir_partition *p = &planned->items[i].partitions[k];
+            count += p->is_future && log_dir_find(&now.items[i], p->topic, p->partition) != NULL;
+        }
+    }
+    return count;
+}
+
 static void balance_dirs(struct cli *cli)
 {
     int32_t broker = cli_id(cli, "broker", cli->args.words[0]);
@@ -246,6 +260,11 @@ static void balance_dirs(struct cli *cli)
         moved++;
     }
     wait_for(cli, broker, count_moving);
+    int32_t failed = count_failed(cli, &dirs);
+    if (failed > 0) {
+        cli_fail(cli, "%" PRId32 " of %" PRId32 " moves have failed; the broker's log says why",
+                 failed, moved);
+    }
     printf("%" PRId32 " replicas of broker %" PRId32 " have moved to another log directory\n",
            moved, broker);
 }
