@@ -78,7 +78,7 @@ static bool knows_timestamps(const struct producer *p)
 static bool may_have_left(const struct producer *p, const struct producer_request *rq)
 {
     const struct producer_batch *batch = rq->batch;
-    if (!rq->origin.retries || !producer_is_open(p, batch->producer_epoch) ||
+    if (!rq->origin.retries || p == NULL || !producer_is_open(p, batch->producer_epoch) ||
         p->txn->first_offset >= rq->leader.epoch_start_offset) {
         return false;
     }
