@@ -174,7 +174,7 @@ PUBLIC = {
     "broker/permit": "*",
     "broker/replica": "replica.h ingest/codecs.h ingest/inspect.h ingest/validate.h logdir/dirs.h "
                       "logdir/aside.h logdir/synced.h log/producer_limit.h "
-                      "logdir/checkpoint.h logdir/watchdog.h "
+                      "logdir/checkpoint.h logdir/slowness.h logdir/watchdog.h "
                       "log/producers.h log/check_producer.h",
     "broker/link": "*",
     "broker/fetcher": "fetcher.h",

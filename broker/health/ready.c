@@ -3,6 +3,7 @@
 #include "broker/link/lifecycle.h"
 #include "broker/link/successors.h"
 #include "broker/replica/logdir/dirs.h"
+#include "broker/replica/logdir/slowness.h"
 #include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/replicas.h"
 #include "daemon/front/front.h"
@@ -10,11 +11,19 @@
 #include "health/probes.h"
 #include "raft/node/follow.h"
 
+/* It has copied all that was committed, but the leader has moved on before each sync ends. */
+static bool lags_only_by_slow_syncs(const struct replica *r)
+{
+    return r->log != NULL && r->leader_hw > 0 && store_log_end_offset(r->log) >= r->leader_hw &&
+           disk_watchdog_sync_ms(r->dir) >= DISK_LONG_SYNC_MS;
+}
+
 /* A partition without a leader does not count, or the first broker of a cold start would wait for
  * the others. Nor does a replica that a reassignment is adding, which may take hours. */
 static bool is_catching_up(const struct broker *broker, const struct replica *r)
 {
-    if (r->part.state.leader < 0 || partition_in_isr(&r->part, broker->id)) {
+    if (r->part.state.leader < 0 || partition_in_isr(&r->part, broker->id) ||
+        lags_only_by_slow_syncs(r)) {
         return false;
     }
     const struct metadata_topic *topic = metadata_topic_by_id(broker->image, r->topic_id);
