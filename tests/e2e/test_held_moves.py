@@ -78,6 +78,6 @@ def only_the_damaged_partition_stays(cluster: Cluster) -> None:
     assert replicas(cluster, "damaged") == [1]
 
 
-main(needs_nodes=True, controllers=1, brokers=2,
+main(needs_nodes=True, controllers=1, brokers=2, cluster_wide="craft.balancer.disk.percent=100",
      overrides=[*tiers.settings(str(STORE)), "craft.remote.delete.delay.ms=86400000",
                 "craft.remote.max.lag.ms=300"])
