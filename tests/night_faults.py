@@ -120,11 +120,11 @@ PARTITION_TESTS = [
 SIM = "build/opt/tests/sim/"
 INJECTED_BUGS = [
     Step("planted-cluster", "make sim-mutants", "The cluster simulator finds each injected bug.",
-         "an eighth of the bugs", builds=f"{SIM}sim_cluster {SIM}sim_elections"),
+         "an eighth of the bugs", builds=f"{SIM}sim_cluster {SIM}sim_elections {SIM}sim_voters"),
     *(Step("planted-" + core, "tests/sim/plants.sh " + core,
            f"The simulator of {what} finds each injected bug.", small=Small(8), builds=program)
       for core, what, program in (
-          ("raft", "the quorum", f"{SIM}sim_raft"),
+          ("raft", "the quorum", f"{SIM}sim_raft {SIM}sim_voters"),
           ("partition", "one partition", "build/opt/tests/unit/broker/test_partition_sim"),
           ("rolling", "the rolling migration", "build/opt/tests/unit/migrate/test_bridge_sim"))),
 ]

@@ -80,14 +80,18 @@ $(O)/tests/fuzz/fuzz_clients $(O)/tests/fuzz/fuzz_servers: $(O)/tests/%: $(O)/ob
 fuzz-programs: $(FUZZ_PROGRAMS)
 	@:
 
-# The simulators of a quorum alone and of whole clusters, and the exhaustive search of elections.
+# The simulators of a quorum alone and of whole clusters, and the exhaustive searches.
 SIM_RAFT_SOURCES := $(sort $(wildcard tests/sim/raft/*.c))
 SIM_ELECTIONS_SOURCES := $(sort $(wildcard tests/sim/elections/*.c))
-SIM_SOURCES := $(SIM_RAFT_SOURCES) $(SIM_ELECTIONS_SOURCES) tests/sim/cluster/main.c
-SIM_PROGRAMS := $(O)/tests/sim/sim_cluster $(O)/tests/sim/sim_raft $(O)/tests/sim/sim_elections
+SIM_VOTERS_SOURCES := $(sort $(wildcard tests/sim/voters/*.c))
+SIM_SOURCES := $(SIM_RAFT_SOURCES) $(SIM_ELECTIONS_SOURCES) $(SIM_VOTERS_SOURCES) \
+               tests/sim/cluster/main.c
+SIM_PROGRAMS := $(addprefix $(O)/tests/sim/,sim_cluster sim_raft sim_elections sim_voters)
 $(O)/tests/sim/sim_cluster: $(O)/obj/tests/sim/cluster/main.o $(TESTLIB) $(call libs_for,tests/sim/cluster)
 $(O)/tests/sim/sim_raft: $(SIM_RAFT_SOURCES:%.c=$(O)/obj/%.o) $(TESTLIB) $(call libs_for,raft)
 $(O)/tests/sim/sim_elections: $(SIM_ELECTIONS_SOURCES:%.c=$(O)/obj/%.o) $(call libs_for,house)
+$(O)/tests/sim/sim_voters: $(SIM_VOTERS_SOURCES:%.c=$(O)/obj/%.o) $(O)/obj/tests/sim/elections/table.o \
+                           $(call libs_for,raft)
 $(SIM_PROGRAMS):
 	$(call link,)
 # tests/e2e/versions: the client of tests/e2e/test_versions.py.

@@ -1,8 +1,8 @@
-/* The set of states, and the remembered decisions; see state.h. Unlike base/map.h it keeps its
- * keys itself, and needs 16 more bytes for each, so that tens of millions fit into memory. */
+/* See table.h. */
+#include "tests/sim/elections/table.h"
+
 #include "base/crc32c.h"
 #include "base/mem.h"
-#include "tests/sim/elections/state.h"
 
 struct table_slot {
     uint32_t hash; /* spares a cache miss for each item that differs */
