@@ -66,11 +66,21 @@ static inline bool is_whole(void)
     return house_all_unfenced(&w);
 }
 
-/* `configure` may restart nodes, or is NULL. */
-static inline void begin(void (*configure)(void))
+/* With one partition, which broker 1 leads. */
+static inline void create_topic(const char *name)
 {
     static int32_t replicas[] = {1, 2, 3};
     struct wire_create_topics_request_topics_assignments assignment = {0, replicas, BROKERS};
+    house_create(&w, &(struct wire_create_topics_request_topics){.name = slice_str(name),
+                                                                 .num_partitions = -1,
+                                                                 .replication_factor = -1,
+                                                                 .assignments = &assignment,
+                                                                 .assignments_count = 1});
+}
+
+/* `configure` may restart nodes, or is NULL. */
+static inline void begin(void (*configure)(void))
+{
     house_init(&w, 61, 3, BROKERS);
     for (int32_t id = 1; id <= BROKERS; id++) {
         broker(id)->log.write = keep_warning;
@@ -81,11 +91,7 @@ static inline void begin(void (*configure)(void))
     }
     HOUSE_UNTIL(&w, 30, house_all_unfenced(&w));
     run_s(2);
-    house_create(&w, &(struct wire_create_topics_request_topics){.name = slice_str("t"),
-                                                                 .num_partitions = -1,
-                                                                 .replication_factor = -1,
-                                                                 .assignments = &assignment,
-                                                                 .assignments_count = 1});
+    create_topic("t");
     HOUSE_UNTIL(&w, 10, is_whole());
     run_s(5);
 }
@@ -124,6 +130,7 @@ static inline void set_config(int8_t type, const char *resource, const char *nam
 enum { RECORD_BYTES = 10000, LARGE_RECORD_BYTES = 500000 };
 
 static size_t record_bytes = RECORD_BYTES;
+static const char *written_topic = "t";
 
 static inline void write_next(void);
 
@@ -150,7 +157,7 @@ static inline void write_next(void)
     wire_builder_finish(&builder);
     struct wire_produce_request_topic_data_partition_data data = {0, buf_slice(&bytes)};
     struct wire_produce_request_topic_data topic = {
-        .name = slice_str("t"), .partition_data = &data, .partition_data_count = 1};
+        .name = slice_str(written_topic), .partition_data = &data, .partition_data_count = 1};
     struct wire_produce_request request = {
         .acks = -1, .timeout_ms = 30000, .topic_data = &topic, .topic_data_count = 1};
     net_call(w.client,

@@ -131,6 +131,43 @@ START_TEST(a_disk_that_alternates_leaves_once)
 }
 END_TEST
 
+static int64_t uncommitted_records(void)
+{
+    int64_t sum = 0;
+    struct broker_server_partition p;
+    for (size_t at = 0; broker_server_partition_next(broker(1)->broker, &at, &p);) {
+        sum += p.state->log_end_offset - p.state->high_watermark;
+    }
+    return sum;
+}
+
+/* By Little's law, a write waits for as many intervals as records are uncommitted on average. */
+START_TEST(a_slow_follower_costs_a_write_at_most_two_and_a_half_syncs)
+{
+    enum { WRITES = 400, WRITES_PER_SYNC = 4 };
+    static const int64_t syncs_ms[] = {20, 50, 200, 400};
+    static const char *const topics[] = {"t", "u", "v"};
+    start();
+    for (size_t i = 1; i < ARRAY_LEN(topics); i++) {
+        create_topic(topics[i]);
+        set_config(METADATA_CONFIG_TOPIC, topics[i], "flush.messages", "1");
+    }
+    run_s(5);
+    set_syncs("3", syncs_ms[_i]);
+    int64_t sum = 0;
+    for (int i = 0; i < 2 * WRITES; i++) { /* the first half lets the broker measure its syncs */
+        written_topic = topics[(size_t)i % ARRAY_LEN(topics)];
+        start_writing(false);
+        house_run_for(&w, syncs_ms[_i] * 1000 / WRITES_PER_SYNC);
+        sum += i < WRITES ? 0 : uncommitted_records();
+    }
+    ck_assert_int_ge(sum, WRITES * WRITES_PER_SYNC);
+    ck_assert_int_le(sum, WRITES * WRITES_PER_SYNC * 5 / 2);
+    ck_assert(is_in_sync(3));
+    end();
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("slow_syncs");
@@ -140,5 +177,6 @@ int main(void)
     tcase_add_loop_test(tc, nothing_changes_while_several_disks_are_slow_or_when_that_ends, 0, 4);
     tcase_add_test(tc, one_pause_changes_nothing);
     tcase_add_test(tc, a_disk_that_alternates_leaves_once);
+    tcase_add_loop_test(tc, a_slow_follower_costs_a_write_at_most_two_and_a_half_syncs, 0, 4);
     return unit_run(suite_create("slow_syncs"), tc);
 }
