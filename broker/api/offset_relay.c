@@ -5,6 +5,7 @@
  * that fails it closes the connection, after which the consumer looks for the coordinator. */
 #include "broker/api/api.h"
 #include "broker/coordinator/groups.h"
+#include "broker/group/spelling.h"
 #include "broker/link/peers.h"
 #include "broker/permit.h"
 
@@ -46,6 +47,13 @@ static void on_offsets(void *arg, enum err e, const void *body, struct net_respo
     net_reply(req, &response);
 }
 
+/* Can the ACLs of all that it reads be checked here? A list of all topics would silently lack those
+ * that this broker may not describe, and only the coordinator knows how a group's id is stored. */
+static bool names_all(const struct wire_offset_fetch_request_groups *group)
+{
+    return group->topics_count >= 0 && !group_id_has_two_spellings(group->group_id);
+}
+
 void broker_api_relay_offset_fetch(struct broker *broker, struct net_request *req)
 {
     const struct wire_offset_fetch_request *request = req->body;
@@ -58,8 +66,7 @@ void broker_api_relay_offset_fetch(struct broker *broker, struct net_request *re
     } else {
         relay->group = *request->groups;
     }
-    /* A list of all topics would silently lack those that this broker may not describe. */
-    if (topic == NULL || (relay->group.topics_count < 0 && broker_has_authorizer(broker))) {
+    if (topic == NULL || (broker_has_authorizer(broker) && !names_all(&relay->group))) {
         net_request_close(req);
         return;
     }

@@ -12,9 +12,9 @@ from wire import Connection
 BROKERS, CLIENT = "127.0.0.1", "127.0.0.2"
 
 
-def committed(cluster: Cluster) -> tuple[str, str, int]:
+def committed(cluster: Cluster, suffix: str = "") -> tuple[str, str, int]:
     """A topic, a group with offset 7 in it, and the port of the broker that is no coordinator."""
-    topic, group = new_topic(cluster, "relayed", replicas=1), unique("relayed")
+    topic, group = new_topic(cluster, "relayed", replicas=1), unique("relayed") + suffix
     cluster.settle()
     with coordinator(cluster.bootstrap, group) as broker:
         assert not errors(broker.call("OffsetCommit", 8, GroupId=group, Topics=[
@@ -59,6 +59,15 @@ def the_client_and_the_broker_need_describe(cluster: Cluster) -> None:
 def a_list_of_all_topics_is_not_relayed(cluster: Cluster) -> None:
     _, group, port = committed(cluster)
     assert fetch(port, group, None) == "closed"
+
+
+@case
+def another_spelling_does_not_pass_the_acls_of_the_stored_one(cluster: Cluster) -> None:
+    topic, group, port = committed(cluster, "\ufffd")
+    deny(cluster, CLIENT, "group", group)
+    wait_for(lambda: fetch(port, group, topic) == {Error.GROUP_AUTHORIZATION_FAILED}, 30, "the ACL")
+    found = fetch(port, group[:-1] + "\udcfc", topic)
+    assert found == "closed", found
 
 
 main(needs_nodes=True, controllers=1, brokers=2, overrides=[
