@@ -93,8 +93,13 @@ static void produce_for(int64_t ms)
     }
 }
 
+#define SETTINGS \
+    "log.flush.interval.messages=1\n" \
+    "craft.journal.bytes=134217728\n" \
+    "replica.lag.time.max.ms=30000\n"
+
 /* Broker 1 leads. The syncs of the brokers in the bit set `slow` take `sync_ms`. */
-static void start(unsigned slow, int64_t sync_ms)
+static void start_with(const char *settings, unsigned slow, int64_t sync_ms)
 {
     static int32_t replicas[BROKERS] = {1, 2, 3};
     struct wire_create_topics_request_topics_assignments assignments[PARTITIONS];
@@ -103,12 +108,8 @@ static void start(unsigned slow, int64_t sync_ms)
             (struct wire_create_topics_request_topics_assignments){i, replicas, BROKERS};
     }
     memset(&t, 0, sizeof t);
-    house_init_with(&w, &(struct house_options){.seed = 5,
-                                                .controllers = 1,
-                                                .brokers = BROKERS,
-                                                .settings = "log.flush.interval.messages=1\n"
-                                                            "craft.journal.bytes=134217728\n"
-                                                            "replica.lag.time.max.ms=30000\n"});
+    house_init_with(&w, &(struct house_options){
+                            .seed = 5, .controllers = 1, .brokers = BROKERS, .settings = settings});
     HOUSE_UNTIL(&w, 30, house_all_unfenced(&w));
     house_create(&w, &(struct wire_create_topics_request_topics){.name = slice_str("t"),
                                                                  .num_partitions = -1,
@@ -122,6 +123,11 @@ static void start(unsigned slow, int64_t sync_ms)
     }
     produce_for(30 * sync_ms);
     produce_for(20 * sync_ms + 100); /* it has settled */
+}
+
+static void start(unsigned slow, int64_t sync_ms)
+{
+    start_with(SETTINGS, slow, sync_ms);
 }
 
 static void end(void)
@@ -213,6 +219,18 @@ START_TEST(a_held_request_does_not_outwait_its_connection)
 }
 END_TEST
 
+/* Without a session the leader ends no poll early, and Apache Kafka never does. */
+START_TEST(a_synced_partition_does_not_wait_for_the_poll_of_idle_ones)
+{
+    start_with(SETTINGS "max.incremental.fetch.session.cache.slots=0\n", ALL, 1);
+    produce_for(1000);
+    HOUSE_UNTIL(&w, 30, t.acknowledged == t.sent);
+    house_run_for(&w, HOUSE_SECOND_US);
+    ck_assert_int_gt(saturate_for(1000, 1), 20);
+    end();
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("pipeline");
@@ -223,5 +241,6 @@ int main(void)
     tcase_add_test(tc, nor_in_the_first_round_trip_of_a_connection);
     tcase_add_test(tc, the_window_of_a_saturated_producer_shares_a_sync);
     tcase_add_test(tc, a_held_request_does_not_outwait_its_connection);
+    tcase_add_test(tc, a_synced_partition_does_not_wait_for_the_poll_of_idle_ones);
     return unit_run(suite_create("pipeline"), tc);
 }
