@@ -192,6 +192,7 @@ static size_t quick_in_sync(const struct failover_team *team, const struct metad
     size_t count = 0;
     for (size_t i = 0; i < isr.count; i++) {
         count += failover_team_has(team, isr.items[i]) &&
+                 decide_links_follows(team->in, isr.items[i], p->leader) &&
                  decide_links_speed(team->in, isr.items[i]) == WIRE_DISK_QUICK;
     }
     return count;

@@ -56,8 +56,15 @@ const char *decide_links_hang(const struct decide_input *in, int32_t broker_id);
 enum wire_disk_speed decide_links_speed(const struct decide_input *in, int32_t broker_id);
 int32_t decide_links_slow_sync_ms(const struct decide_input *in, int32_t broker_id);
 
-/* Does a disk of the broker hang, or is one slow or recovering from that? */
+/* A slow replica is better than none: no ISR does without it that could not survive its leader. */
+enum { FAILOVER_SLOW_ISR_MIN = 2 };
+
+/* Does a disk of the broker hang? Or is one slow or recovering from that, while at least so many
+ * other brokers have no such disk? */
 bool decide_links_has_bad_disk(const struct decide_input *in, int32_t broker_id);
+
+/* False if its disk hangs, or it cannot reach that leader. */
+bool decide_links_follows(const struct decide_input *in, int32_t broker_id, int32_t leader);
 
 /* The brokers that another one has lost, each once. In the arena. */
 struct metadata_ids decide_links_lost(const struct decide_input *in);

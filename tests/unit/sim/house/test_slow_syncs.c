@@ -86,6 +86,44 @@ START_TEST(it_returns_when_a_second_broker_dies_and_leaves_again)
 }
 END_TEST
 
+/* The other follower stays in the ISR until a third replica is there. */
+START_TEST(it_returns_when_the_other_follower_hangs_or_is_cut_off)
+{
+    start();
+    set_syncs("3", 1000);
+    write_for(20);
+    ck_assert(!is_in_sync(3));
+    if (_i == 0) {
+        set_syncs("2", 100000);
+    } else {
+        sim_net_link(w.net, broker(1)->host, broker(2)->host)->cut = true;
+        sim_net_link(w.net, broker(2)->host, broker(1)->host)->cut = true;
+    }
+    write_for(2);
+    int64_t committed = partition_at(1)->high_watermark;
+    write_for(18);
+    ck_assert_int_gt(partition_at(1)->high_watermark, committed);
+    int32_t returned_in = partition_at(1)->state.partition_epoch;
+    write_for(20);
+    ck_assert(partition_in_isr(partition_at(1), 3));
+    ck_assert_int_eq(partition_at(1)->state.partition_epoch, returned_in);
+    end();
+}
+END_TEST
+
+START_TEST(it_returns_when_all_disks_are_slow)
+{
+    start();
+    set_syncs("3", 600);
+    write_for(20);
+    ck_assert(!is_in_sync(3));
+    set_syncs("12", 2000);
+    write_for(30);
+    ck_assert(is_whole());
+    end();
+}
+END_TEST
+
 START_TEST(nothing_changes_while_several_disks_are_slow_or_when_that_ends)
 {
     static const struct {
@@ -174,6 +212,8 @@ int main(void)
     tcase_set_timeout(tc, 120);
     tcase_add_loop_test(tc, a_slow_leader_or_follower_is_replaced_named_and_returns, 0, 6);
     tcase_add_test(tc, it_returns_when_a_second_broker_dies_and_leaves_again);
+    tcase_add_loop_test(tc, it_returns_when_the_other_follower_hangs_or_is_cut_off, 0, 2);
+    tcase_add_test(tc, it_returns_when_all_disks_are_slow);
     tcase_add_loop_test(tc, nothing_changes_while_several_disks_are_slow_or_when_that_ends, 0, 4);
     tcase_add_test(tc, one_pause_changes_nothing);
     tcase_add_test(tc, a_disk_that_alternates_leaves_once);
