@@ -34,6 +34,13 @@ const struct failover_session *failover_session_of(const struct failover_view *v
     return bsearch(&id, view->sessions, view->session_count, sizeof *view->sessions, order_i32);
 }
 
+/* A disk that is known to be slow stalls in each sync, and is still better than none. */
+static bool does_disk_work(const struct decide_input *in, int32_t id)
+{
+    return decide_links_is_healthy(in, id) ||
+           (decide_links_has_bad_disk(in, id) && decide_links_hang(in, id) == NULL);
+}
+
 struct failover_team failover_team_of(const struct decide_input *in,
                                       const struct failover_view *view, int64_t since_ms)
 {
@@ -42,8 +49,7 @@ struct failover_team failover_team_of(const struct decide_input *in,
     for (size_t i = 0; i < view->session_count; i++) {
         const struct failover_session *s = &view->sessions[i];
         if (failover_is_heard(s, view->now_ms, view->session_ms) &&
-            max_i64(s->heartbeat_ms, s->fetch_ms) >= since_ms &&
-            decide_links_is_healthy(in, s->broker_id)) {
+            max_i64(s->heartbeat_ms, s->fetch_ms) >= since_ms && does_disk_work(in, s->broker_id)) {
             team.ids[team.count++] = s->broker_id;
         }
     }

@@ -90,10 +90,10 @@ END_TEST
 START_TEST(it_returns_when_the_other_follower_hangs_or_is_cut_off)
 {
     start();
-    set_syncs("3", 1000);
-    write_for(20);
+    set_syncs("3", _i < 2 ? 1000 : 3000);
+    write_for(25);
     ck_assert(!is_in_sync(3));
-    if (_i == 0) {
+    if (_i % 2 == 0) {
         set_syncs("2", 100000);
     } else {
         sim_net_link(w.net, broker(1)->host, broker(2)->host)->cut = true;
@@ -101,12 +101,25 @@ START_TEST(it_returns_when_the_other_follower_hangs_or_is_cut_off)
     }
     write_for(2);
     int64_t committed = partition_at(1)->high_watermark;
-    write_for(18);
+    write_for(22);
     ck_assert_int_gt(partition_at(1)->high_watermark, committed);
     int32_t returned_in = partition_at(1)->state.partition_epoch;
     write_for(20);
     ck_assert(partition_in_isr(partition_at(1), 3));
     ck_assert_int_eq(partition_at(1)->state.partition_epoch, returned_in);
+    end();
+}
+END_TEST
+
+START_TEST(it_returns_when_the_leader_hangs)
+{
+    start();
+    set_syncs("3", 3000);
+    write_for(25);
+    ck_assert(!is_in_sync(3));
+    set_syncs("1", 100000);
+    write_for(30);
+    ck_assert(partition_at(2)->state.leader == 2 && is_in_sync(3));
     end();
 }
 END_TEST
@@ -212,7 +225,8 @@ int main(void)
     tcase_set_timeout(tc, 120);
     tcase_add_loop_test(tc, a_slow_leader_or_follower_is_replaced_named_and_returns, 0, 6);
     tcase_add_test(tc, it_returns_when_a_second_broker_dies_and_leaves_again);
-    tcase_add_loop_test(tc, it_returns_when_the_other_follower_hangs_or_is_cut_off, 0, 2);
+    tcase_add_loop_test(tc, it_returns_when_the_other_follower_hangs_or_is_cut_off, 0, 4);
+    tcase_add_test(tc, it_returns_when_the_leader_hangs);
     tcase_add_test(tc, it_returns_when_all_disks_are_slow);
     tcase_add_loop_test(tc, nothing_changes_while_several_disks_are_slow_or_when_that_ends, 0, 4);
     tcase_add_test(tc, one_pause_changes_nothing);
