@@ -8,12 +8,14 @@
 #include "broker/link/assign.h"
 #include "broker/link/lifecycle.h"
 #include "broker/publish.h"
+#include "daemon/front/front.h"
 #include "raft/node/node.h"
 #include "tests/unit/unit.h"
 
 /* The fixture's broker leads its partition and takes what is committed from now on. */
 struct told {
     struct replica_fixture f;
+    struct daemon_front front; /* a server without listeners, and its revoker */
     int64_t next_offset;
 };
 
@@ -94,6 +96,10 @@ static void start(struct told *t)
     b->producer_ids = broker_producer_ids_new(b);
     b->txns = broker_txns_new(b);
     b->share_states = broker_share_states_new(b);
+    t->front.server = net_server_new(&(struct net_server_options){.log = b->log});
+    t->front.revoker = daemon_revoker_new(
+        &(struct daemon_revoker_options){.loop = b->loop, .server = t->front.server});
+    b->front = &t->front;
     b->publisher = broker_publisher_new(b);
     metadata_image_unref(b->image);
     b->image = before;
@@ -109,6 +115,8 @@ static void stop(struct told *t)
     const struct metadata_image *image = metadata_image_ref(b->image);
     broker_publisher_free(b->publisher);
     b->image = image;
+    daemon_revoker_free(t->front.revoker);
+    net_server_free(t->front.server);
     broker_txns_free(b->txns);
     broker_producer_ids_free(b->producer_ids);
     broker_share_states_free(b->share_states);
