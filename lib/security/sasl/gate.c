@@ -56,8 +56,20 @@ static enum sasl_way way_open(const struct sasl_gate *gate, int16_t api_key, boo
     return now_ms >= gate->ends_ms ? SASL_WAY_OUT : SASL_WAY_ON;
 }
 
+/* KafkaJS sends requests while it authenticates again. If that closes the connection, its send()
+ * fails without a retry. */
+static bool renews_advised_session(const struct sasl_gate *gate)
+{
+    bool is_advised = gate->mechanism == SASL_PLAIN && gate->ends && gate->ends_ms == INT64_MAX;
+    return is_advised && (gate->state == GATE_SHAKEN || gate->state == GATE_WAITS);
+}
+
 enum sasl_way sasl_gate_way(struct sasl_gate *gate, int16_t api_key, bool supported, int64_t now_ms)
 {
+    if (renews_advised_session(gate) && api_key != WIRE_API_SASL_HANDSHAKE &&
+        api_key != WIRE_API_SASL_AUTHENTICATE) {
+        return SASL_WAY_ON;
+    }
     switch (gate->state) {
     case GATE_START:
     case GATE_ASKED:

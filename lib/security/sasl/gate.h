@@ -32,8 +32,8 @@
  * connection, before the end or after it, once a second at most: by the same mechanism, as the same
  * principal. Where logins last for ever there are no new ones.
  *
- * An advised lifetime is told in the same way, but ends nothing: a request's version does not show
- * whether its client can authenticate again, and one that is disconnected may lose records.
+ * An advised lifetime is told in the same way, but only a refusal ends its session: no version
+ * shows whether a client can authenticate again, and one that is disconnected may lose records.
  *
  * Memory. Until it is logged in, a frame may have sasl.server.max.receive.size bytes. */
 #ifndef SECURITY_SASL_GATE_H

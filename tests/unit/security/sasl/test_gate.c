@@ -95,6 +95,17 @@ static void expect_lifetime(bool is_set)
     f.now_ms += ADVISED_MS;
     ck_assert_int_eq(ask(&f, WIRE_API_METADATA), is_set ? SASL_WAY_OUT : SASL_WAY_ON);
     ck_assert_int_eq(ask(&f, WIRE_API_SASL_HANDSHAKE), SASL_WAY_HANDSHAKE);
+
+    ck_assert_int_eq(shake(&f, 1, "PLAIN"), ERR_NONE);
+    ck_assert_int_eq(ask(&f, WIRE_API_PRODUCE), is_set ? SASL_WAY_OUT : SASL_WAY_ON);
+    ck_assert_int_eq(ask(&f, WIRE_API_SASL_AUTHENTICATE), SASL_WAY_AUTHENTICATE);
+    server = sasl_gate_lend(&f.gate);
+    ck_assert_int_eq(ask(&f, WIRE_API_PRODUCE), is_set ? SASL_WAY_OUT : SASL_WAY_ON);
+    ck_assert_int_eq(ask(&f, WIRE_API_SASL_HANDSHAKE), SASL_WAY_OUT);
+    ck_assert_int_eq(ask(&f, WIRE_API_SASL_AUTHENTICATE), SASL_WAY_OUT);
+    answer = sasl_gate_take_back(&f.gate, server, SASL_REFUSED, (struct sasl_moment){0});
+    ck_assert_int_eq(answer.error, ERR_SASL_AUTHENTICATION_FAILED);
+    ck_assert_int_eq(ask(&f, WIRE_API_PRODUCE), SASL_WAY_OUT);
     end(&f);
 }
 
