@@ -53,7 +53,7 @@ static bool is_held_up(const struct net_conn *conn)
     const struct slot *oldest = LIST_ENTRY(conn->slots.next, struct slot, link);
     int64_t usual_ms = conn->round_trips == NULL ? 0 : conn->round_trips->usual_ms;
     return net_now_ms(conn->stream.loop) - oldest->read_ms >
-           max_i64(max_i64(HELD_UP_MS, HELD_UP_SYNCS * oldest->sync_ms), usual_ms);
+           max_i64(max_i64(HELD_UP_MS, HELD_UP_SYNCS * oldest->sync_ms), usual_ms * 3 / 2);
 }
 
 /* Requests pile up behind a stalled follower, so they leave half of the pool to other producers. */

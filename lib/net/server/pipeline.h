@@ -7,8 +7,9 @@
  *
  * - a quarter of a second,
  * - four syncs of its disk here,
- * - the connection's slowest request in one of the last three round trips. So steady delays, as by
- * a slow follower, throttle nobody, while a single stall does not raise the limit. */
+ * - one and a half times the connection's slowest request in one of the last three round trips. So
+ *   a slow follower, which costs a write two of its syncs or three, throttles nobody, while a
+ *   single stall does not raise the limit. */
 #ifndef NET_SERVER_PIPELINE_H
 #define NET_SERVER_PIPELINE_H
 
