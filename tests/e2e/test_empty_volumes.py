@@ -120,6 +120,27 @@ def a_static_voter_on_an_empty_volume_waits_for_a_leader() -> None:
 
 
 @case
+def a_new_quorum_forms_although_nobody_reached_its_first_leader() -> None:
+    """As when the first one's name does not resolve yet, and the third starts late."""
+    base = free_port_base(BROKER, BROKER)
+    first, second, third = nodes = [Peer(base, i) for i in CONTROLLERS]
+    for node in nodes:
+        node.command = node.command[:2]
+    second.launch()
+    first.launch(f"KAFKA_LISTENERS=CONTROLLER://127.0.0.1:{base + BROKER}",
+                 f"KAFKA_ADVERTISED_LISTENERS=CONTROLLER://{first.endpoint}")
+    second.wait_for_line("does not vote with an empty log")
+    first.kill()
+    first.launch()
+    first.wait_for_line("controller: listening")
+    third.launch()
+    for node in nodes:
+        node.wait_until_ready()
+    for node in nodes:
+        node.stop()
+
+
+@case
 def an_empty_static_voter_that_starts_first_elects_no_old_log() -> None:
     first, second, third = nodes = start_static_voters()
 
@@ -145,8 +166,12 @@ def an_empty_static_voter_that_starts_first_elects_no_old_log() -> None:
         node.wait_until_ready()
     assert "123456789" in setting("get", "defaults")
 
-    start_empty_beside_third()  # the second never returns: the steps of runbook-quorum-lost.md
-    first.stop()
+    start_empty_beside_third()
+    second.lose_volume()  # with the first, it would elect an empty log
+    second.launch()
+    second.wait_for_line("waiting for a leader")
+    second.kill()
+    first.stop()  # the steps of runbook-quorum-lost.md
     third.stop()
     shutil.rmtree(f"{first.path}/{METADATA}")
     shutil.copytree(f"{third.path}/{METADATA}", f"{first.path}/{METADATA}")

@@ -82,7 +82,8 @@ static void read_quorum(struct cli *cli, const struct wire_describe_quorum_respo
     out->full_disks = found->full_disks;
     out->full_disks_count = (int)max_i64(found->full_disks_count, 0);
     out->high_watermark = out->leader_end = found->high_watermark;
-    out->voter_count = (int)max_i64(found->current_voters_count, 0);
+    out->voter_count =
+        found->error_code == ERR_NONE ? (int)max_i64(found->current_voters_count, 0) : 0;
     out->voters = read_replicas(cli, response, found->current_voters, out->voter_count);
     out->observer_count = (int)max_i64(found->observers_count, 0);
     out->observers =

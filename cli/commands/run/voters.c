@@ -9,8 +9,16 @@
 
 enum { TIMEOUT_MS = 2000, PAUSE_MS = 500 };
 
-static bool is_leaderless(struct cli *cli, const struct metadata_quorum_address *voters, int count,
-                          int32_t own_id)
+/* A leader writes one record at once, and more only when that is committed. Releases before 0.11.0
+ * do not say where their logs end. */
+static bool lacks_metadata(const struct wire_describe_quorum_response_topics_partitions *voter)
+{
+    return voter->current_voters_count == 1 &&
+           voter->current_voters->log_end_offset <= voter->leader_epoch;
+}
+
+static bool must_wait(struct cli *cli, const struct metadata_quorum_address *voters, int count,
+                      int32_t own_id)
 {
     struct wire_describe_quorum_request_topics_partitions partition = {0};
     struct wire_describe_quorum_request_topics topic = {.topic_name =
@@ -29,6 +37,7 @@ static bool is_leaderless(struct cli *cli, const struct metadata_quorum_address 
     client_restart_clock(cli);
     client_call_together(cli, queries, asked);
     bool has_seen_quorum = false;
+    int without_metadata = 0;
     for (int32_t i = 0; i < asked; i++) {
         const struct wire_describe_quorum_response *r = queries[i].response;
         if (queries[i].error != ERR_NONE || r->topics_count < 1 ||
@@ -39,8 +48,9 @@ static bool is_leaderless(struct cli *cli, const struct metadata_quorum_address 
             return false;
         }
         has_seen_quorum |= r->topics->partitions->leader_epoch > 0;
+        without_metadata += lacks_metadata(r->topics->partitions);
     }
-    return has_seen_quorum;
+    return has_seen_quorum && without_metadata <= count / 2;
 }
 
 void run_voters_await(struct cli *cli, const struct settings *settings)
@@ -68,8 +78,7 @@ void run_voters_await(struct cli *cli, const struct settings *settings)
                              .controllers = true,
                              .timeout_ms = TIMEOUT_MS,
                              .security = security.net});
-        for (bool is_first = true;
-             is_leaderless(cli, voters, count, settings_int(settings, "node.id"));
+        for (bool is_first = true; must_wait(cli, voters, count, settings_int(settings, "node.id"));
              is_first = false) {
             if (is_first) {
                 cli_say(cli,

@@ -10,8 +10,10 @@
 
 struct settings;
 
-/* Waits while another voter has seen a quorum, and none leads. Other nodes, and formatted ones,
- * return at once. SIGTERM ends the command. */
+/* Waits while another voter has seen a quorum, and none leads, unless a majority of the voters say
+ * that they have no metadata. Then nothing was committed, and a new quorum may need this vote: its
+ * first leader gets none from an empty voter. Other nodes, and formatted ones, return at once.
+ * SIGTERM ends the command. */
 void run_voters_await(struct cli *cli, const struct settings *settings);
 
 #endif
