@@ -104,7 +104,7 @@ REAL_NODES = [
     end_to_end("restart-orders", "No listed order of stops, crashes and disk changes loses a "
                "committed record.", "e2e-programs build/released/8147e975/bin", ci="a few orders"),
     end_to_end("intact", "An old snapshot of a running broker does not lead, and a broker that has "
-               "only lost its power does.", "e2e-programs",
+               "only lost its power does.", "e2e-programs last-release",
                ci="all but the cases that wait for long"),
     end_to_end("mirror-faults", "Mirrors cope with a bad source, restarts, tiers and queues.",
                small=cases(30, "test_mirror_faults",
