@@ -53,6 +53,11 @@ void os_socket_set_options(int fd, struct os_buffer_sizes sizes)
     }
 }
 
+void os_socket_acknowledge(int fd)
+{
+    set_int(fd, IPPROTO_TCP, TCP_QUICKACK, 1);
+}
+
 int os_dial(const struct address *to, struct os_buffer_sizes sizes)
 {
     int fd = new_socket(to);

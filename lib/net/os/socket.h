@@ -53,6 +53,9 @@ int os_accept(int fd, struct address *peer);
 /* No delay, keep-alive, sizes: of a socket that was accepted. */
 void os_socket_set_options(int fd, struct os_buffer_sizes sizes);
 
+/* TCP acknowledges what has come, and what comes until we send again, without its usual delay. */
+void os_socket_acknowledge(int fd);
+
 void os_close(int fd);
 
 /* How many descriptors this process may have; and the number of the next one, which is the lowest

@@ -43,6 +43,15 @@ void conn_note_response(struct net_conn *conn, const struct slot *slot)
                                       .slowest_ms = {0, ms[0], ms[1]},
                                       .usual_ms = min_i64(ms[0], min_i64(ms[1], ms[2]))};
     }
+    trips->was_sync_slow = slot->sync_ms > 0;
+}
+
+void conn_note_request(struct net_conn *conn)
+{
+    if (conn->round_trips != NULL && conn->round_trips->was_sync_slow) {
+        conn->round_trips->was_sync_slow = false;
+        os_socket_acknowledge(conn->stream.fd);
+    }
 }
 
 static bool is_held_up(const struct net_conn *conn)

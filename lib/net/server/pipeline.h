@@ -9,7 +9,11 @@
  * - four syncs of its disk here,
  * - one and a half times the connection's slowest request in one of the last three round trips. So
  *   a slow follower, which costs a write two of its syncs or three, throttles nobody, while a
- *   single stall does not raise the limit. */
+ *   single stall does not raise the limit.
+ *
+ * librdkafka also leaves Nagle's algorithm on, so it sends its next requests only when TCP has
+ * acknowledged the first. Linux would do that with the response, a sync later. So where a sync
+ * takes a millisecond or more, requests are acknowledged at once. */
 #ifndef NET_SERVER_PIPELINE_H
 #define NET_SERVER_PIPELINE_H
 

@@ -73,6 +73,12 @@ void os_socket_set_options(int fd, struct os_buffer_sizes sizes)
     }
 }
 
+/* No simulated sender waits for an acknowledgement. */
+void os_socket_acknowledge(int fd)
+{
+    (void)fd;
+}
+
 int os_socket_error(int fd)
 {
     const struct socket *socket = socket_find(fd);

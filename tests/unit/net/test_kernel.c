@@ -4,7 +4,9 @@
 #include <fcntl.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
+#include <linux/sockios.h>
 #include <pthread.h>
+#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
@@ -243,6 +245,31 @@ START_TEST(network_threads_that_cannot_start_are_an_error)
 }
 END_TEST
 
+/* A sender with Nagle's algorithm holds its next request back until then. A new connection has a
+ * few quick acknowledgements anyway. */
+START_TEST(requests_that_wait_for_a_slow_sync_are_acknowledged_at_once)
+{
+    struct fix f;
+    fix_init(&f, NULL, NULL);
+    int fd = fix_connect(&f);
+    struct buf out = {0};
+    fix_put_produce(&out, 7, -1, 10);
+    f.park_produce = true;
+    for (int i = 0; i < 50; i++) {
+        fix_send(&f, fd, buf_slice(&out));
+        FIX_UNTIL(&f, f.parked_count == i + 1);
+        int unacknowledged;
+        ck_assert_int_eq(ioctl(fd, SIOCOUTQ, &unacknowledged), 0);
+        ck_assert(i == 0 || unacknowledged == 0);
+        fix_produce_reply(f.parked[i]);
+        ck_assert_int_eq(fix_recv_id(&f, fd), 7);
+    }
+    buf_fini(&out);
+    os_close(fd);
+    fix_fini(&f);
+}
+END_TEST
+
 int main(void)
 {
     unsetenv("INVOCATION_ID"); /* the tests may run in a service */
@@ -259,6 +286,7 @@ int main(void)
     tcase_add_test(tc, a_paused_connection_is_closed_by_a_reset);
     tcase_add_test(tc, cold_files_are_sent_when_no_thread_can_start);
     tcase_add_test(tc, network_threads_that_cannot_start_are_an_error);
+    tcase_add_test(tc, requests_that_wait_for_a_slow_sync_are_acknowledged_at_once);
     suite_add_tcase(suite, tc);
     return fix_run(suite);
 }
