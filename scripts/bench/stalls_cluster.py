@@ -44,6 +44,7 @@ class Topic(NamedTuple):
     partitions: int  # a multiple of the number of brokers
     replicas: int = 3
     config: dict[str, str] = {}
+    leaders: int = 0  # only so many brokers lead; 0: all
 
 
 PLAIN = Topic("plain", sized(30, 960))
@@ -197,7 +198,8 @@ class SlowCluster(Craft):
     # ---- topics ----
 
     def placement(self, topic: Topic) -> list[list[int]]:
-        return [[self.numbers[(p + i) % self.size] for i in range(topic.replicas)]
+        leaders = topic.leaders or self.size
+        return [[self.numbers[(p % leaders + i) % self.size] for i in range(topic.replicas)]
                 for p in range(topic.partitions)]
 
     def renamed(self, topic: Topic) -> Topic:

@@ -38,6 +38,8 @@ And:
   busy-logs     one broker, and small batches to 3,000 logs of 144 KiB: device bytes for each byte
   large         batches of 100 kB to 36 partitions at full speed
   lone          one write at a time; then 1,000 records a second, with the servers' CPU time
+  slow-follower librdkafka, 1,500 records of 100 B a second to 30 partitions. The device of a broker
+                that only follows takes 20 or 200 ms: how many of its syncs the median write takes
   retention     250,000 records of 100 B a second to six partitions with segments of 25 MB; then
                 the same while retention deletes them
 
@@ -74,6 +76,7 @@ from synced_cluster import (CLOUD, JARS, SPINNING, SYNCED, UNLIMITED, UNSYNCED, 
 from table import build_baseline, line_of
 
 import isolate
+from lib import scrape
 from raw import Raw
 from size import IS_SMALL, sized
 from wire import Connection
@@ -354,7 +357,9 @@ def perf_tool(cluster: ModelCluster) -> Figures:
         return {}
     topic = synced("perf", 1)
     cluster.add(topic)
-    rate(100_000 * cluster.warm_up)
+    is_jvm_new = perf_jvm.cache_info().currsize == 0  # it compiles for 15 s of CPU time
+    for _ in range(8 if is_jvm_new else 1):
+        rate(100_000 * cluster.warm_up)
     cluster.limit(CLOUD)
     return {"records/s": statistics.median(rate(40_000) for _ in range(3))}
 
@@ -405,6 +410,30 @@ def lone(cluster: ModelCluster) -> Figures:
             "light_cpu_us": (cluster.cpu_s() - before) * 1e6 / light["records"]}
 
 
+def slow_follower(cluster: ModelCluster) -> Figures:
+    def median_ms(records: int) -> float:
+        done = cluster.generate("latency", topic.name, records, 100, "rate=1500", "keys=10000")
+        return done["p50_us"] / 1000
+
+    def syncs(part: str) -> float:
+        return scrape(cluster.nodes[2]).value("craft_log_flush_seconds_" + part) or 0
+
+    topic = Topic("followed", 30, config=SYNCED, leaders=2)
+    cluster.add(topic)
+    median_ms(1500)
+    cluster.limit(CLOUD)
+    figures = {}
+    for latency_ms in sized([20], [20, 200]):
+        cluster.disks[2].set(CLOUD._replace(latency_us=latency_ms * 1000))
+        median_ms(1500)
+        seconds, count = syncs("sum"), syncs("count")
+        write_ms = median_ms(sized(500, 12_000))
+        sync_ms = (syncs("sum") - seconds) * 1000 / (syncs("count") - count)
+        figures |= {f"sync_ms_at_{latency_ms}": sync_ms,
+                    f"syncs_at_{latency_ms}": write_ms / sync_ms}
+    return figures
+
+
 def retention(cluster: ModelCluster) -> Figures:
     def p99_ms() -> float:
         return cluster.write(topic, "--connections", 4, "--batches", 1, "--records", 100,
@@ -451,6 +480,7 @@ ROWS = {
     "busy-logs": Row(busy_logs, brokers=1, has_kafka=True),
     "large": Row(large, has_kafka=True),
     "lone": Row(lone),
+    "slow-follower": Row(slow_follower),
     "retention": Row(retention, dict.fromkeys(
         ["log.retention.check.interval.ms", "log.initial.task.delay.ms",
          "log.segment.delete.delay.ms"], measure.TIMER_MS)),
