@@ -78,7 +78,8 @@ def coverage(tests: list[Entry]) -> list[str]:
     """What these have shown. A feature that needs Java is listed only if it was drawn."""
     workloads = Counter(name for one in tests for name in one.named("--workload"))
     drawn = Counter(name for one in tests for name in one.named("--with"))
-    features = [name for name, feature in FEATURES.items() if drawn[name] or not feature.java]
+    features = [name for name, feature in FEATURES.items()
+                if drawn[name] or (feature.is_drawn and not feature.java)]
     struck = sum((Counter(one.struck) for one in tests), Counter[str]())
     return [tally("tests by workload", list(WORKLOADS), workloads),
             tally("tests by feature", features, drawn),

@@ -34,6 +34,7 @@ class Feature:
     driver: str = ""  # in place of craft
     only_craft: bool = False
     java: bool = False  # drawn only with --java
+    is_drawn: bool = True
     needs: tuple[str, ...] = ()  # other features
     excludes: tuple[str, ...] = ()
 
@@ -83,6 +84,8 @@ FEATURES = {
     "combined": Feature("each controller is a broker, too", machines=True),
     "slow-disks": Feature("a read that seeks takes 20 ms, and large writes share 4 MB/s",
                           machines=True),
+    "cloud-disks": Feature("each sync takes 1 ms more, and brokers log at the level debug",
+                           machines=True, only_craft=True, is_drawn=False, excludes=("mixed",)),
     "bulk": Feature("more large records than the disks can write", frozenset({"retention"}),
                     lambda rng: "--large-one-in 4", needs=("large", "batches", "slow-disks")),
     "tiered": Feature(
@@ -137,7 +140,8 @@ def draw(named: list[str], seed: int, java: bool, fits: Callable[[list[str]], bo
     """The named ones, and some of the others."""
     rng = Random(f"features {seed}")
     names = complete(named)
-    for name in rng.sample(list(FEATURES), len(FEATURES)):
+    drawn = [name for name, feature in FEATURES.items() if feature.is_drawn]
+    for name in rng.sample(drawn, len(drawn)):
         more = complete([*names, name])
         if rng.random() < DRAWN_SHARE and (java or not FEATURES[name].java) and fits(more):
             names = more

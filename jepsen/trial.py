@@ -45,7 +45,7 @@ SETTLE_S = 10
 FIRST_PARTITION_S = 5
 FIRST_OPERATION_S = 10
 # Families and features.
-NEED_SHIM = {"clock", "disk", "power-roll", "partial", "shared", "slow-disks"}
+NEED_SHIM = {"clock", "disk", "power-roll", "partial", "shared", "slow-disks", "cloud-disks"}
 FORGETFUL = {"admin", "clock", "unclean", *causes.DESTROY}  # see forgetful_since_s()
 SLOW_DISK = {"read_delay_ms": 20, "write_kb_per_s": 4000}
 
@@ -110,6 +110,9 @@ def make_node(options: Options, network: Network, name: str, number: int,
         preload.load_into(node)
     if "slow-disks" in options.features:
         preload.tell(node, **SLOW_DISK)
+    if "cloud-disks" in options.features:
+        preload.tell(node, usual_sync_ms=1)
+        node.arguments = ("--log-level", "debug") if node.is_broker else ()
     return node
 
 

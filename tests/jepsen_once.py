@@ -2,19 +2,25 @@
 """Transactions of impatient librdkafka clients under late requests, lost responses, moves, kills
 and pauses. No committed record may be missing, and no aborted one visible.
 
-    tests/jepsen_once.py SEED [COUNT [OPTION…]]     the options are added to those of jepsen/run
+    tests/jepsen_once.py [--cloud] SEED [COUNT [OPTION…]]     more options for jepsen/run
 
 It runs tests with the next seeds until COUNT transactions (100,000) have sent records and ended.
 Every test must be valid. With CRAFT_SIZE=small it runs one short test.
+
+With --cloud each sync takes 1 ms more, and producers fill a window of two requests. The brokers'
+logs must then show in every test that they took their paths for such disks; the short one only
+counts, since it holds few windows.
 """
 import glob
 import itertools
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
 from collections import Counter
+from pathlib import Path
 from typing import Any
 
 from size import IS_SMALL
@@ -35,6 +41,10 @@ LOAD = ("--workload txn --set broker.session.timeout.ms=3000 "
         "--set transaction.abort.timed.out.transaction.cleanup.interval.ms=1000").split()
 # A fetch for each commit would take more CPU time than the transactions.
 HEAVY = "--rate 2000 --consumer queued.min.messages=1".split()
+CLOUD = "--with cloud-disks,pipeline --producer max.in.flight=2".split()
+# A broker's debug line for each path. A fetcher logs its line once a second at most.
+CLOUD_PATHS = {"held windows of transactional requests": rb"requests are held .* transactional=1",
+               "fetches beside a sync": rb"fetcher: goes on beside a sync"}
 
 
 def schedule() -> list[dict[str, Any]]:
@@ -53,12 +63,23 @@ def schedule() -> list[dict[str, Any]]:
     return faults
 
 
+def took_cloud_paths(out: str) -> bool:
+    counts: Counter[str] = Counter()
+    for log in Path(out).glob("*/broker-*.log"):
+        text = log.read_bytes()
+        counts.update({path: len(re.findall(line, text)) for path, line in CLOUD_PATHS.items()})
+    print("logged:", ", ".join(f"{counts[path]:,} {path}" for path in CLOUD_PATHS), flush=True)
+    return all(counts[path] for path in CLOUD_PATHS)
+
+
 def main() -> int:
-    if len(sys.argv) < 2 or not all(word.isdecimal() for word in sys.argv[1:3]):
+    is_cloud = sys.argv[1:2] == ["--cloud"]
+    words = sys.argv[1 + is_cloud:]
+    if not words or not all(word.isdecimal() for word in words[:2]):
         sys.exit(__doc__)
-    wanted = int(sys.argv[2]) if sys.argv[2:] else 1 if IS_SMALL else COUNT
+    wanted = int(words[1]) if words[1:] else 1 if IS_SMALL else COUNT
     ends: Counter[str] = Counter()
-    for seed in itertools.count(int(sys.argv[1])):
+    for seed in itertools.count(int(words[0])):
         out = os.path.join(os.environ.get("CRAFT_TEST_DIR", f"{ROOT}/build/night/once"), str(seed))
         shutil.rmtree(out, ignore_errors=True)
         os.makedirs(out)
@@ -67,9 +88,11 @@ def main() -> int:
         status = subprocess.run(
             [f"{ROOT}/jepsen/run", "--replay", f"{out}/schedule.json", "--seed", str(seed), "--out",
              out, "--time-limit", str(ROUNDS * ROUND_S), *LOAD, *HEAVY * (not IS_SMALL),
-             *sys.argv[3:]]).returncode
+             *CLOUD * is_cloud, *words[2:]]).returncode
         if status != 0:
             return status
+        if is_cloud and not took_cloud_paths(out) and not IS_SMALL:
+            sys.exit(f"the brokers have not taken every path for a cloud disk: {out}")
         history, = glob.glob(f"{glob.escape(out)}/*/history.edn")
         ends.update(write.end for write in series.writes(history))
         shutil.rmtree(out)

@@ -65,6 +65,9 @@ PARTITION_TESTS = [
          "In 100,000 transactions of impatient librdkafka clients, under late requests, lost "
          "responses, moves, kills and pauses, no committed record is missing and no aborted one is "
          "visible.", small=Small(34), builds=READY, seeds=100, needs="root"),
+    Step("jepsen-once-cloud", "tests/jepsen_once.py --cloud SEED",
+         "The same with syncs of over 1 ms, where brokers hold requests and fetch beside a sync.",
+         small=Small(34), builds=READY, seeds=100, needs="root"),
     partition_test("late", "--nemesis late,mute,move,kill --workload append,txn,eos --draw",
                    "--workload append --nemesis late,mute",
                    "Late requests and lost responses lose and duplicate nothing.", 21),

@@ -183,6 +183,8 @@ static bool maybe_hold(struct produce_wait *wait)
     }
     queue_of(wait)->held = held;
     if (held == 1) {
+        log_debug(wait->broker->log, "produce", "requests are held", "window=%d transactional=%d",
+                  window->size, wait->txn != NULL);
         net_timer_set(&wait->queue->timer, producer_window_hold_ms(window, open, held));
     }
     return true;

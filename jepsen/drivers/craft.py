@@ -73,4 +73,4 @@ class Cluster(Driver):
 
     def command(self, node: Node) -> list[str]:
         program = "craft-broker" if node.is_broker else "craft-controller"
-        return [os.path.join(self.bin_of(node), program), "--config", node.config]
+        return [os.path.join(self.bin_of(node), program), "--config", node.config, *node.arguments]

@@ -50,6 +50,7 @@ class Node:
     logged_before: int = 0  # the size of `log` then
     ending: bool = False  # Driver.end() is waiting for `process`
     settings: dict[str, str] = field(default_factory=dict)  # of this node alone
+    arguments: tuple[str, ...] = ()  # more of them, for craft's server
 
     @property
     def is_controller(self) -> bool:

@@ -13,9 +13,10 @@ FIELDS = {"clock_offset_ns": (0, "q"), "sync_delay_ms": (8, "i"), "sync_failures
           "syncs_hang": (28, "i"), "longest_stall_ms": (32, "i"), "all_stalls_ms": (36, "i"),
           "syncs_retried": (40, "i"), "syncs_failed": (44, "i"), "main_syncs": (48, "i"),
           "late_one_in": (512, "i"), "late_is_silent": (516, "i"), "late_broken": (520, "i"),
-          "mute_one_in": (524, "i"), "mute_is_silent": (528, "i"), "mute_broken": (532, "i")}
+          "mute_one_in": (524, "i"), "mute_is_silent": (528, "i"), "mute_broken": (532, "i"),
+          "usual_sync_ms": (536, "i")}
 FAILED_SYNC_AT = 52
-SIZE = 536
+SIZE = 544
 Machine = Node | str  # a client is known by its name
 
 

@@ -64,7 +64,8 @@ static int sync_by(long call, int file)
     if (gettid() == getpid()) {
         faults->main_syncs++;
     }
-    faults_delay_us(__atomic_load_n(&faults->sync_delay_ms, __ATOMIC_RELAXED) * 1000L);
+    int32_t delay_ms = __atomic_load_n(&faults->sync_delay_ms, __ATOMIC_RELAXED);
+    faults_delay_us((faults->usual_sync_ms + delay_ms) * 1000L);
     while (__atomic_load_n(&faults->syncs_hang, __ATOMIC_RELAXED) != 0) {
         faults_delay_us(HANG_STEP_US);
     }

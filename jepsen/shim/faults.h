@@ -33,6 +33,7 @@ struct faults {
     char failed_sync[460]; /* the path of the file whose sync failed last, or its beginning */
     struct connection_fault late; /* requests arrive after the client has closed the connection */
     struct connection_fault mute; /* responses are dropped */
+    int32_t usual_sync_ms;        /* added to `sync_delay_ms`; no fault changes it */
 };
 
 /* Takes the bytes of a write that is to arrive late, and returns their count. Otherwise -1. */

@@ -711,7 +711,7 @@ def seeds_draw_every_feature_and_none_that_conflict() -> None:
         names = features.draw([], seed, java, fits)
         assert fits(names) and names == features.draw([], seed, java, fits)
         drawn[java].update(names)
-    assert drawn[True] == set(features.FEATURES)
+    assert drawn[True] == set(features.FEATURES) - {"cloud-disks"}
     assert drawn[True] - drawn[False] == {"java", "kip-848", "mixed"}
 
 
