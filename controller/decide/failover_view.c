@@ -34,11 +34,24 @@ const struct failover_session *failover_session_of(const struct failover_view *v
     return bsearch(&id, view->sessions, view->session_count, sizeof *view->sessions, order_i32);
 }
 
-/* A disk that is known to be slow stalls in each sync, and is still better than none. */
+static bool are_all_slow(const struct decide_input *in)
+{
+    struct metadata_iter it = metadata_brokers(in->image);
+    for (const struct metadata_broker *b; (b = metadata_broker_next(&it)) != NULL;) {
+        if (metadata_broker_is_active(b) && decide_links_speed(in, b->id) < WIRE_DISK_RECOVERING) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A disk that is known to be slow stalls in each sync, and is still better than none. If all are
+ * slow, one that seems to hang may only have had the longest sync. */
 static bool does_disk_work(const struct decide_input *in, int32_t id)
 {
     return decide_links_is_healthy(in, id) ||
-           (decide_links_has_bad_disk(in, id) && decide_links_hang(in, id) == NULL);
+           (decide_links_speed(in, id) >= WIRE_DISK_RECOVERING &&
+            decide_links_hang(in, id) == NULL && !are_all_slow(in));
 }
 
 struct failover_team failover_team_of(const struct decide_input *in,

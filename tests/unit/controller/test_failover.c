@@ -4,6 +4,7 @@
 
 #include "controller/decide/drained.h"
 #include "controller/decide/placement.h"
+#include "metadata/way_back.h"
 
 static void note_healthy(int32_t id)
 {
@@ -201,6 +202,60 @@ START_TEST(a_slow_disk_still_replaces_a_hung_one)
     speeds[2] = WIRE_DISK_SLOW;
     pass(1000, "1,2,3");
     ck_assert_int_eq(fenced_by(1), 1);
+    tear_down();
+}
+END_TEST
+
+/* In the second run all disks are slow, and the first has only had the longest sync. */
+START_TEST(so_do_two_that_stall_unless_all_are_slow)
+{
+    for (int run = 0; run < 2; run++) {
+        set_up_timed("1,2,3", "2");
+        speeds[1] = run == 0 ? WIRE_DISK_QUICK : WIRE_DISK_RECOVERING;
+        speeds[2] = speeds[3] = WIRE_DISK_SLOW;
+        disks[1] = DISK_HANGS;
+        disks[2] = disks[3] = DISK_STALLS;
+        pass(1000, "1,2,3");
+        ck_assert_int_eq(plan_for(1).action, run == 0 ? FAILOVER_FENCE : FAILOVER_NONE);
+        tear_down();
+    }
+}
+END_TEST
+
+START_TEST(a_slow_disk_changes_nothing_while_zookeeper_is_in_charge)
+{
+    for (enum metadata_stage stage = METADATA_STAGE_FOLLOWING; stage <= METADATA_STAGE_HANDED_BACK;
+         stage++) {
+        set_up_timed("1,2,3", "2");
+        struct metadata_record record = metadata_stage_record(stage);
+        *decision_add(world_begin(&world), record.type) = record;
+        world_apply(&world);
+        speeds[1] = WIRE_DISK_SLOW;
+        pass(1000, "1,2,3");
+        bool is_ours = stage == METADATA_STAGE_TAKEN_OVER;
+        ck_assert_int_eq(plan_for(1).action, is_ours ? FAILOVER_LEAVE_ISRS : FAILOVER_NONE);
+        world_beat(&world, 2, (struct beat){0});
+        ck_assert_int_eq(world_beat_response(&world)->held_down_count > 0, is_ours);
+        tear_down();
+    }
+}
+END_TEST
+
+/* Brokers of 0.10.0 report links and stalls but no speed; those of Apache Kafka report neither. */
+START_TEST(brokers_that_report_no_speed_count_as_quick_unless_they_stall)
+{
+    set_up_timed("1,2,3", "2");
+    speeds[1] = WIRE_DISK_SLOW;
+    disks[2] = DISK_STALLS;
+    pass(1000, "1,2,3");
+    ck_assert_int_eq(plan_for(1).action, FAILOVER_NONE);
+    disks[2] = DISK_WORKS;
+    pass(SESSION_MS, "1,2,3");
+    note(3, NULL);
+    struct failover_plan plan = plan_for(1);
+    ck_assert_uint_eq(carry_out(&plan), 1);
+    world_fence(&world, 3);
+    ck_assert_int_eq(world_alter_isr(&world, topic, 0, "2,1"), 0);
     tear_down();
 }
 END_TEST
@@ -525,7 +580,9 @@ UNIT_MAIN("failover", a_silent_broker_has_its_session,
           a_hung_disk_is_fenced_only_where_healthy_replicas_take_over,
           a_broker_with_a_hung_disk_keeps_what_nobody_can_take_over,
           a_slow_disk_leaves_only_isrs_with_enough_quick_members,
-          a_slow_disk_still_replaces_a_hung_one,
+          a_slow_disk_still_replaces_a_hung_one, so_do_two_that_stall_unless_all_are_slow,
+          a_slow_disk_changes_nothing_while_zookeeper_is_in_charge,
+          brokers_that_report_no_speed_count_as_quick_unless_they_stall,
           a_recovery_gets_its_whole_wait_after_an_earlier_one,
           a_disk_that_flaps_puts_off_a_failover_by_two_sessions_at_most,
           the_last_follower_leaves_only_with_a_heartbeat_of_its_leader,
