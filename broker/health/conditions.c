@@ -111,8 +111,11 @@ static void add_sync_times(struct conditions *c)
             add(c, WIRE_CONDITION_SYNC_TIME, sync_ms, slice_str(dir->path));
         }
         struct disk_status disk;
-        if (disk_watchdog_status(c->broker, i, &disk) && disk_is_slow(&disk)) {
-            add(c, WIRE_CONDITION_SLOW_DISK, disk.long_sync_ms, slice_str(dir->path));
+        if (disk_watchdog_status(c->broker, i, &disk) &&
+            (disk_is_slow(&disk) || disk.steady_sync_ms > 0)) {
+            add(c, WIRE_CONDITION_SLOW_DISK,
+                disk_is_slow(&disk) ? disk.long_sync_ms : disk.steady_sync_ms,
+                slice_str(dir->path));
         }
     }
 }

@@ -13,6 +13,9 @@ enum {
     SECOND_FOLLOWER_SLOW_MS = 500,
     /* A write waits for up to three syncs of a follower. More is not due to its disk. */
     SYNCS_IN_A_DELAY_MAX = 4,
+    /* Shorter syncs may be usual for these disks, unless all other brokers' are far quicker. */
+    LONG_SYNC_MS = 500,
+    QUICKER_FACTOR = 4,
 };
 
 static struct health_node *find_node(const struct health_blame *blame, int32_t id)
@@ -280,6 +283,47 @@ static bool blame_common_ends(struct health_blame *blame, enum health_fault faul
     return true;
 }
 
+/* Of the broker's slowest log directory, or NULL. */
+static const struct wire_condition *slowest_of(const struct health_facts *facts, int32_t id,
+                                               enum wire_condition_kind kind)
+{
+    struct health_conditions own = health_conditions_of(facts, id);
+    const struct wire_condition *slowest = NULL;
+    for (int32_t i = 0; i < own.count; i++) {
+        const struct wire_condition *c = &own.items[i];
+        if (c->kind == (int8_t)kind && (slowest == NULL || c->value > slowest->value)) {
+            slowest = c;
+        }
+    }
+    return slowest;
+}
+
+static bool are_others_quicker(const struct health_facts *facts, int32_t id, int64_t sync_ms)
+{
+    int64_t others_ms = -1;
+    for (size_t i = 0; i < facts->broker_count; i++) {
+        const struct wire_condition *syncs =
+            slowest_of(facts, facts->brokers[i].id, WIRE_CONDITION_SYNC_TIME);
+        if (syncs != NULL && facts->brokers[i].id != id) {
+            others_ms = max_i64(others_ms, syncs->value);
+        }
+    }
+    return others_ms >= 0 && others_ms * QUICKER_FACTOR <= sync_ms;
+}
+
+/* Such syncs are too short to explain a slow link, so the node gets no fault for them. */
+static void name_slowest_disk(struct health_blame *blame, const struct health_facts *facts)
+{
+    for (size_t i = 0; i < facts->broker_count; i++) {
+        struct health_node *node = find_node(blame, facts->brokers[i].id);
+        const struct wire_condition *syncs = slowest_of(facts, node->id, WIRE_CONDITION_SLOW_DISK);
+        if (node->slow_syncs == NULL && syncs != NULL &&
+            are_others_quicker(facts, node->id, syncs->value)) {
+            node->slow_syncs = syncs;
+        }
+    }
+}
+
 /* Those that say so themselves. False: no further one does. */
 static bool blame_slow_brokers(struct health_blame *blame, const struct health_facts *facts)
 {
@@ -292,8 +336,9 @@ static bool blame_slow_brokers(struct health_blame *blame, const struct health_f
         if (appends != NULL) {
             judge_syncs(facts, node, appends->value);
         }
-        if (node->slow_syncs == NULL) { /* once it is replaced, no write waits for it */
-            node->slow_syncs = health_find_condition(own, WIRE_CONDITION_SLOW_DISK, NULL);
+        const struct wire_condition *syncs = slowest_of(facts, node->id, WIRE_CONDITION_SLOW_DISK);
+        if (node->slow_syncs == NULL && syncs != NULL && syncs->value >= LONG_SYNC_MS) {
+            node->slow_syncs = syncs; /* once it is replaced, no write waits for it */
         }
         if (node->fault == FAULT_NONE &&
             (appends != NULL || node->slow_syncs != NULL ||
@@ -319,5 +364,6 @@ struct health_blame health_blame(const struct health_facts *facts, struct arena 
            blame_common_ends(&blame, FAULT_SLOW, arena)) {
         blame.has_fault = true;
     }
+    name_slowest_disk(&blame, facts);
     return blame;
 }

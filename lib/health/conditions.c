@@ -220,15 +220,13 @@ static void check_condition(const struct evaluation *e, int32_t id, const struct
 /* Slow syncs make its own writes slow too, and are the better explanation. */
 static void check_disk_speed(const struct evaluation *e, const struct health_node *node)
 {
+    static const char advice[] =
+        "check that disk's load and the kernel's log. Writes wait for it in each ISR that has the "
+        "broker, even as a follower: if they still do and no other disk is slow, stop the broker "
+        "until the disk is repaired";
     const char *name = health_node_name(e, node->id);
     const struct wire_condition *syncs = node->slow_syncs;
     struct health_conditions own = health_conditions_of(e->facts, node->id);
-    const char *advice =
-        health_find_condition(own, WIRE_CONDITION_SLOW_DISK, NULL) != NULL
-            ? "check that disk's load and the kernel's log; until it is quick again, the broker "
-              "stays out of the ISRs that can do without it"
-            : "acknowledgements wait for it, even as a follower: check that disk's load and the "
-              "kernel's log; if no other disk is slow, stop the broker until it is repaired";
     if (syncs != NULL) {
         const char *target = arena_printf(e->arena, "%s, %.*s", name, SLICE_ARG(syncs->detail));
         health_warn(health_add(e->report, HEALTH_DISK, target,

@@ -44,7 +44,7 @@ enum wire_condition_kind {
     WIRE_CONDITION_COPY = 30,          /* Detail: the addresses of a controller and of its copy */
     WIRE_CONDITION_TMPFS = 32,         /* Detail: a directory of its logs that is in memory */
     WIRE_CONDITION_SYNC_TIME = 33,     /* no fault. Detail: a log directory; Value: milliseconds */
-    WIRE_CONDITION_SLOW_DISK = 34,     /* it stays out of ISRs for that. Detail, Value: likewise */
+    WIRE_CONDITION_SLOW_DISK = 34,     /* its syncs stay slow. Detail, Value: likewise */
     WIRE_CONDITION_OPEN_FILES = 36,    /* Value: the files that may stay open, fewer than logs */
     WIRE_CONDITION_NAME_TAKEN = 38,    /* Detail: a topic whose directory has another spelling */
     /* No fault. Detail: NAME=VALUE, as a controller has it where the cluster stores no value for

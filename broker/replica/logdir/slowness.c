@@ -26,13 +26,14 @@ void disk_slowness_note(struct disk_slowness *s, struct disk_sync sync)
         return;
     }
     s->long_sync_ms = sync.sync_ms;
-    bool adds_up = sync.waited_ms > 0 && !s->is_saturated;
+    bool was_saturated = sync.ended_ms - sync.sync_ms < s->saturated_until_ms;
+    bool adds_up = sync.waited_ms > 0 && !was_saturated;
     if (adds_up) {
         add_wait(s, sync);
     }
     if (sync.ended_ms < s->recovering_until_ms || (adds_up && s->waited_ms == s->limit_ms)) {
         s->recovering_until_ms = sync.ended_ms + 2 * s->limit_ms;
-        s->slow_until_ms = s->is_saturated ? 0 : sync.ended_ms + s->limit_ms / 3;
+        s->slow_until_ms = was_saturated ? 0 : sync.ended_ms + s->limit_ms / 3;
     }
 }
 

@@ -11,7 +11,8 @@
  * Any disk is doubtful for more than the limit after a sync of a quarter of a second. So when a
  * shared fault ends, no disk is quick while another is still slow.
  *
- * Nothing adds up while the disk is saturated: its load then explains the syncs. */
+ * A sync does not add up if the disk was saturated at any time of it: the load then explains it. A
+ * follower writes in one burst for each sync, so the rate at its end is too low. */
 #ifndef BROKER_REPLICA_LOGDIR_SLOWNESS_H
 #define BROKER_REPLICA_LOGDIR_SLOWNESS_H
 
@@ -25,7 +26,7 @@ enum { DISK_LONG_SYNC_MS = 500 };
 /* Zeroed, with `limit_ms` set: the disk is quick. */
 struct disk_slowness {
     int64_t limit_ms;
-    bool is_saturated; /* the owner keeps it current */
+    int64_t saturated_until_ms; /* the owner keeps it current */
     int64_t waited_ms;
     int64_t counted_ms; /* the end of the last wait in that sum */
     int64_t doubtful_until_ms;

@@ -58,9 +58,20 @@ END_TEST
 START_TEST(nothing_adds_up_in_the_background_or_while_saturated)
 {
     ck_assert_int_eq(repeat(3000, 0, false), -1);
-    s.is_saturated = true;
+    s.saturated_until_ms = INT64_MAX;
     ck_assert_int_eq(repeat(3000, 0, true), -1);
     ck_assert_int_eq(speed(), WIRE_DISK_DOUBTFUL);
+}
+END_TEST
+
+START_TEST(a_burst_at_the_start_of_each_sync_explains_it)
+{
+    for (int i = 0; i < 20; i++) {
+        s.saturated_until_ms = now_ms + 1000;
+        sync_for(3000, true);
+        ck_assert_int_eq(speed(), WIRE_DISK_DOUBTFUL);
+    }
+    ck_assert_int_eq(repeat(3000, 0, true), 12000);
 }
 END_TEST
 
@@ -100,5 +111,6 @@ END_TEST
 UNIT_MAIN("disk_slowness", long_waits_add_up,
           one_pause_is_not_enough_with_its_backlog_or_for_many_flushes,
           nothing_adds_up_in_the_background_or_while_saturated,
+          a_burst_at_the_start_of_each_sync_explains_it,
           a_disk_that_alternates_stays_out_although_nobody_waits,
           after_a_shared_fault_no_disk_is_quick_beside_a_slow_one)

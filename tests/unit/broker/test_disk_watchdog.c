@@ -288,6 +288,18 @@ START_TEST(a_disk_is_saturated_by_its_appends_or_for_the_time_of_a_large_flush)
 }
 END_TEST
 
+START_TEST(a_disk_is_saturated_while_it_loads_its_logs)
+{
+    start(FIXTURE_ME, SYNCED, false);
+    f.r->dir->load_queue = f.r->dir->log_queue;
+    hold_job(f.r->dir->load_queue);
+    ck_assert(after_s(1).is_saturated);
+    f.r->dir->load_queue = NULL;
+    ck_assert(!after_s(1).is_saturated);
+    release_and_stop();
+}
+END_TEST
+
 START_TEST(a_large_sync_gets_time_for_its_bytes)
 {
     start(FIXTURE_ME, SYNCED, false);
@@ -572,6 +584,7 @@ int main(void)
     tcase_add_test(tc, background_work_counts_from_when_a_sync_waits_behind_it);
     tcase_add_test(tc, one_call_hangs_while_others_of_its_queue_end);
     tcase_add_test(tc, a_disk_is_saturated_by_its_appends_or_for_the_time_of_a_large_flush);
+    tcase_add_test(tc, a_disk_is_saturated_while_it_loads_its_logs);
     tcase_add_test(tc, syncs_are_no_longer_brief_after_many_of_a_millisecond);
     tcase_add_test(tc, a_disk_stays_hung_when_nobody_waits_any_more);
     tcase_add_test(tc, a_disk_stays_hung_until_a_call_returns_in_time);

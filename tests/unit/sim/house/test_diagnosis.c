@@ -188,13 +188,6 @@ START_TEST(slow_syncs_of_a_leader_are_named)
 }
 END_TEST
 
-START_TEST(the_syncs_of_a_spinning_disk_are_no_finding)
-{
-    expect_in(survey_with_syncs_of(3, 30), "", NULL);
-    end();
-}
-END_TEST
-
 static void let_broker_3_run_a_little(void)
 {
     sim_host_pause(broker(3)->host);
@@ -269,5 +262,4 @@ UNIT_MAIN("diagnosis", crash_loops_and_a_lost_quorum_do_not_look_like_a_copied_c
           a_connection_limit_is_named_through_an_old_connection, a_lack_of_descriptors_is_named,
           a_throttle_that_keeps_a_follower_out_is_named, slow_appends_are_named,
           slow_syncs_of_a_follower_are_named_and_not_its_link, slow_syncs_of_a_leader_are_named,
-          the_syncs_of_a_spinning_disk_are_no_finding,
           a_broker_without_cpu_time_is_named_but_not_for_one_pause, slow_acknowledgements_are_named)

@@ -1,7 +1,7 @@
 /* A broker whose syncs stay slow is replaced, but only where that helps, and returns. */
 #include "tests/unit/sim/house/links_fixture.h"
 
-enum { WRITE_EVERY_MS = 250 };
+enum { WRITE_EVERY_MS = 250, SAFE_DOWNGRADE = 2 };
 
 static void use_default_lag(void)
 {
@@ -124,6 +124,46 @@ START_TEST(it_returns_when_the_leader_hangs)
 }
 END_TEST
 
+START_TEST(two_slow_brokers_replace_a_leader_that_hangs)
+{
+    start();
+    set_syncs("23", _i == 0 ? 3000 : 5000);
+    write_for(40);
+    ck_assert(is_whole());
+    set_syncs("1", 100000);
+    write_for(30);
+    ck_assert_int_ne(partition_at(2)->state.leader, 1);
+    end();
+}
+END_TEST
+
+/* Without eligible leader replicas, the controller does not learn that minimum. */
+START_TEST(it_stays_for_a_minimum_that_only_the_files_of_brokers_have)
+{
+    start();
+    struct wire_update_features_request_feature_updates update = {
+        .feature = slice_str("eligible.leader.replicas.version"), .upgrade_type = SAFE_DOWNGRADE};
+    call(WIRE_API_UPDATE_FEATURES, 1,
+         &(struct wire_update_features_request){
+             .timeout_ms = HOUSE_CALL_MS, .feature_updates = &update, .feature_updates_count = 1});
+    for (int32_t id = BROKERS; id >= 1; id--) {
+        restart(broker(id), "min.insync.replicas=3\n");
+        run_s(15);
+    }
+    call(WIRE_API_ELECT_LEADERS, 2,
+         &(struct wire_elect_leaders_request){.topic_partitions_count = -1,
+                                              .timeout_ms = HOUSE_CALL_MS});
+    run_s(1);
+    ck_assert_int_eq(partition_min_isr(partition_at(1)), 3);
+    int32_t before = epoch();
+    set_syncs("3", 1000);
+    write_for(30);
+    ck_assert(has_words(&warnings[3], "disk is slow"));
+    ck_assert_int_eq(epoch(), before);
+    end();
+}
+END_TEST
+
 START_TEST(it_returns_when_all_disks_are_slow)
 {
     start();
@@ -182,6 +222,129 @@ START_TEST(a_disk_that_alternates_leaves_once)
 }
 END_TEST
 
+/* Returns the time that it has taken, in milliseconds. */
+static int64_t commit_offset(void)
+{
+    struct wire_offset_commit_request_topics_partitions partition;
+    wire_init(&wire_msg_offset_commit_request_topics_partitions, &partition);
+    struct wire_offset_commit_request_topics topic = {
+        .name = slice_str("t"), .partitions = &partition, .partitions_count = 1};
+    struct wire_offset_commit_request request;
+    wire_init(wire_request(WIRE_API_OFFSET_COMMIT), &request);
+    request.group_id = slice_str("g");
+    request.topics = &topic;
+    request.topics_count = 1;
+    int64_t began_us = sim_net_now_us(w.net);
+    partition.committed_offset = began_us;
+    call(WIRE_API_OFFSET_COMMIT, 8, &request);
+    return (sim_net_now_us(w.net) - began_us) / 1000;
+}
+
+START_TEST(offset_commits_alone_replace_it_and_become_quick)
+{
+    start();
+    create_topic("__consumer_offsets");
+    run_s(5);
+    commit_offset();
+    set_syncs("3", 1000);
+    int64_t deadline_us = sim_net_now_us(w.net) + 30L * HOUSE_SECOND_US;
+    commit_offset(); /* a simulated sync holds up only the next one for certain */
+    ck_assert_int_ge(commit_offset(), 900);
+    while (sim_net_now_us(w.net) < deadline_us) {
+        commit_offset();
+        let_time_pass();
+    }
+    for (int i = 0; i < 30; i++) {
+        ck_assert_int_lt(commit_offset(), 100);
+        run_s(1);
+    }
+    end();
+}
+END_TEST
+
+/* ---- what operators see ---- */
+
+static struct buf lines;
+
+static void keep_line(void *arg, enum log_level level, const char *line)
+{
+    keep_warning(arg, level, line);
+    buf_printf(&lines, "%s\n", line);
+}
+
+static void write_once(void)
+{
+    start_writing(false);
+    let_time_pass();
+}
+
+START_TEST(one_disk_with_shorter_syncs_is_named_and_stays)
+{
+    static const int64_t syncs_ms[] = {20, 100, 490};
+    const char *slow = _i % 2 == 0 ? "1" : "3";
+    int64_t sync_ms = syncs_ms[_i / 2];
+    struct arena arena = {0};
+    start();
+    int32_t before = epoch();
+    broker(*slow - '0')->log.write = keep_line;
+    set_syncs("123", 2);
+    set_syncs(slow, sync_ms);
+    write_for(15);
+    struct verdict verdict = survey_while(write_once);
+    ck_assert(has_words(&verdict.findings, "stop the broker"));
+    expect_in(verdict, slow,
+              arena_printf(&arena, "/data: a slow disk: a sync takes %" PRId64 " ms", sync_ms));
+    ck_assert(has_words(
+        &lines, arena_printf(&arena, "syncs stay slow dir=/data sync_ms=%" PRId64 "\n", sync_ms)));
+    ck_assert_int_eq(epoch(), before);
+    set_syncs(slow, 2);
+    write_for(10);
+    expect_in(survey_while(write_once), "", NULL);
+    arena_fini(&arena);
+    buf_fini(&lines);
+    end();
+}
+END_TEST
+
+START_TEST(disks_that_are_alike_or_briefly_slow_or_idle_are_no_finding)
+{
+    static const struct {
+        int64_t others_ms, third_ms, writes_s, idle_s;
+    } rows[] = {{30, 30, 20, 0}, {10, 30, 20, 0}, {100, 150, 20, 0},
+                {0, 15, 20, 0},  {0, 100, 5, 0},  {0, 100, 20, 10}};
+    start();
+    set_syncs("12", rows[_i].others_ms);
+    set_syncs("3", rows[_i].third_ms);
+    write_for(rows[_i].writes_s);
+    run_s(rows[_i].idle_s);
+    expect_in(survey_while(write_once), "", NULL);
+    ck_assert(!has_words(&warnings[3], "slow"));
+    end();
+}
+END_TEST
+
+/* It catches up, and nobody waits for it. */
+START_TEST(one_that_starts_on_a_slow_disk_is_named)
+{
+    start();
+    restart(broker(3), "");
+    set_syncs("3", 1000);
+    broker(3)->log.write = keep_line;
+    for (int i = 0; i < 600; i++) {
+        write_once();
+    }
+    ck_assert(house_all_unfenced(&w) && !is_in_sync(3));
+    ck_assert(has_words(&lines, "slow dir=/data sync_ms=1000"));
+    expect_in(survey_while(write_once), "3", "/data: a slow disk: a sync takes 1000 ms");
+    set_syncs("3", 0);
+    HOUSE_UNTIL(&w, 30, is_whole());
+    buf_fini(&lines);
+    end();
+}
+END_TEST
+
+/* ---- the cost of a slow follower ---- */
+
 static int64_t uncommitted_records(void)
 {
     int64_t sum = 0;
@@ -227,10 +390,16 @@ int main(void)
     tcase_add_test(tc, it_returns_when_a_second_broker_dies_and_leaves_again);
     tcase_add_loop_test(tc, it_returns_when_the_other_follower_hangs_or_is_cut_off, 0, 4);
     tcase_add_test(tc, it_returns_when_the_leader_hangs);
+    tcase_add_loop_test(tc, two_slow_brokers_replace_a_leader_that_hangs, 0, 2);
+    tcase_add_test(tc, it_stays_for_a_minimum_that_only_the_files_of_brokers_have);
     tcase_add_test(tc, it_returns_when_all_disks_are_slow);
     tcase_add_loop_test(tc, nothing_changes_while_several_disks_are_slow_or_when_that_ends, 0, 4);
     tcase_add_test(tc, one_pause_changes_nothing);
     tcase_add_test(tc, a_disk_that_alternates_leaves_once);
+    tcase_add_test(tc, offset_commits_alone_replace_it_and_become_quick);
+    tcase_add_loop_test(tc, one_disk_with_shorter_syncs_is_named_and_stays, 0, 6);
+    tcase_add_loop_test(tc, disks_that_are_alike_or_briefly_slow_or_idle_are_no_finding, 0, 6);
+    tcase_add_test(tc, one_that_starts_on_a_slow_disk_is_named);
     tcase_add_loop_test(tc, a_slow_follower_costs_a_write_at_most_two_and_a_half_syncs, 0, 4);
     return unit_run(suite_create("slow_syncs"), tc);
 }
