@@ -269,6 +269,45 @@ static uint32_t fenced_brokers(struct sim_world *world)
     return set;
 }
 
+static uint32_t slow_brokers(const struct sim_progress *s)
+{
+    uint32_t set = 0;
+    for (int i = 0; i < s->world->count; i++) {
+        set |= s->world->machines[i].syncs_are_slow ? sim_set_of(&s->world->machines[i]) : 0;
+    }
+    return set & s->reach.brokers & s->reach.running;
+}
+
+/* G-NO-STALL: slow syncs excuse a broker's removal only if enough quick replicas remain. */
+static void check_slow_removal(const struct sim_progress *s, const struct promise *p,
+                               const struct metadata_partition_diff *d)
+{
+    uint32_t slow = slow_brokers(s);
+    uint32_t isr = sim_set_of_ids(s->world, metadata_isr(d->after));
+    uint32_t removed = sim_set_of_ids(s->world, metadata_isr(d->before)) & ~isr;
+    if ((removed & slow) != 0 &&
+        sim_set_size(isr & ~slow) < max_i64(min_isr_of(s->world, d->topic), 2)) {
+        sim_fail(s->world, "SlowBrokerStays: it leaves an ISR that needs it", "%s", p->name);
+    }
+}
+
+static void check_slow_return(const struct sim_progress *s)
+{
+    uint32_t slow = sim_now_us(s->world) > s->changed_us + s->within_us ? slow_brokers(s) : 0;
+    for (int i = 0; slow != 0 && i < s->partition_count; i++) {
+        const struct promise *promise = &s->partitions[i];
+        const struct metadata_topic *topic =
+            metadata_topic_by_id(s->world->checks->image, promise->topic_id);
+        const struct metadata_partition *p = metadata_partition(topic, promise->index);
+        uint32_t outside = sim_set_of_ids(s->world, metadata_replicas(p)) &
+                           ~sim_set_of_ids(s->world, metadata_isr(p));
+        if ((outside & slow) != 0 && (int)p->isr_count < min_isr_of(s->world, topic)) {
+            sim_fail(s->world, "SlowBrokerReturns: it stays out of an ISR that needs it", "%s",
+                     promise->name);
+        }
+    }
+}
+
 static void note_isr(struct sim_progress *s, struct promise *p,
                      const struct metadata_partition_diff *d)
 {
@@ -300,6 +339,7 @@ void sim_progress_note_partition(struct sim_world *world, const struct metadata_
     }
     struct promise *p = find(s, d->topic->id, d->index);
     note_isr(s, p, d);
+    check_slow_removal(s, p, d);
     if (d->before->leader != d->after->leader) {
         note_election(s, p, d);
     }
@@ -462,5 +502,6 @@ void sim_progress_check(struct sim_world *world)
         note_unfenced(s);
         check_quorum(s);
         check_clients(s);
+        check_slow_return(s);
     }
 }

@@ -7,6 +7,7 @@
  *     ControllerIsReached  from the deadline on, some broker reaches the active controller
  * G-NO-QUORUM: Progress without a deadline.
  * G-STABLE: ElectionIsClean, HealthyLeaderStays, HealthyFollowerStays, LeaderIsReached, NoFlapping.
+ * G-NO-STALL: SlowBrokerStays; from the deadline on, SlowBrokerReturns.
  * G-DEPOSED: DeposedLeaderRefuses, in ../probe.c; IsolatedBrokerDisconnects.
  *
  * The premise knows of cut and refusing links between nodes, nodes that are down or paused, hung
