@@ -422,7 +422,7 @@ def slow_follower(cluster: ModelCluster) -> Figures:
     cluster.add(topic)
     median_ms(1500)
     cluster.limit(CLOUD)
-    figures = {}
+    figures: Figures = {}
     for latency_ms in sized([20], [20, 200]):
         cluster.disks[2].set(CLOUD._replace(latency_us=latency_ms * 1000))
         median_ms(1500)
