@@ -28,7 +28,7 @@ UNTYPED = """
     tests/e2e/test_cli_doctor.py tests/e2e/test_cli_golden.py tests/e2e/test_cli_groups.py
     tests/e2e/test_cluster_sh.py tests/e2e/test_configs.py tests/e2e/test_confluent.py
     tests/e2e/test_console.py tests/e2e/test_descriptors.py tests/e2e/test_dev.py
-    tests/e2e/test_exactly_once.py tests/e2e/test_faults.py tests/e2e/test_health.py
+    tests/e2e/test_copier.py tests/e2e/test_faults.py tests/e2e/test_health.py
     tests/e2e/test_kafka_python.py tests/e2e/test_kcat.py tests/e2e/test_log_dirs.py
     tests/e2e/test_metadata.py tests/e2e/test_names.py tests/e2e/test_reads.py
     tests/e2e/test_reassign.py tests/e2e/test_restart.py tests/e2e/test_runbook.py

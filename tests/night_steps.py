@@ -99,8 +99,8 @@ BAD_INPUT = [
 ]
 
 REAL_NODES = [
-    end_to_end("exactly-once", "Each input is once in the output while every process is killed "
-               "in turn, for ten minutes.", ci="one round of kills"),
+    end_to_end("copier", "Each input is once in the output while every process is killed in turn, "
+               "for ten minutes.", ci="one round of kills"),
     end_to_end("restart-orders", "No listed order of stops, crashes and disk changes loses a "
                "committed record.", "e2e-programs build/released/8147e975/bin", ci="a few orders"),
     end_to_end("intact", "An old snapshot of a running broker does not lead, and a broker that has "
