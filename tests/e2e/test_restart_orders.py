@@ -30,6 +30,7 @@ EARLY = [b"early %d" % number for number in range(100)]
 LATER = [b"later %d" % number for number in range(900)]
 SINCE = [b"since %d" % number for number in range(5)]
 TIERED = "remote.storage.enable=true"
+UNSYNCED = f"flush.messages={2**63 - 1}"  # so that a power cut may empty its segment
 
 
 def night_case(function: Callable[[], None]) -> None:
@@ -380,6 +381,8 @@ def a_replica_that_has_rejoined_since_an_unclean_election_still_takes_over() -> 
 def hold_tiered_records(name: str, since: list[bytes], program: str | None = None) -> Site:
     """Broker 3 holds LATER, and the store has only EARLY."""
     site = Site(name, min_isr=2, elr=False, config=[TIERED])
+    if program:
+        site.craft("feature", "downgrade", "craft.defaults.version=0")
     site.write(EARLY)
     site.copy_until(len(EARLY))
     site.write(LATER)
@@ -447,7 +450,8 @@ def recover_reports_records_that_have_not_returned() -> None:
 @night_case
 def a_tiered_leaders_own_marker_prevents_no_takeover() -> None:
     for knows_committed in True, False:
-        site = Site(f"marker-{knows_committed}", min_isr=2, elr=False, config=[TIERED])
+        site = Site(f"marker-{knows_committed}", min_isr=2, elr=False,
+                    config=[TIERED, UNSYNCED])
         first, second = producer_of(site.cluster, "first"), producer_of(site.cluster, "second")
         first.begin_transaction()
         second.begin_transaction()
@@ -471,7 +475,8 @@ def a_tiered_leaders_own_marker_prevents_no_takeover() -> None:
 @night_case
 def a_sole_tiered_replica_reports_only_the_loss_of_what_the_store_lacks() -> None:
     for uncopied in SINCE[:0], SINCE:
-        site = Site(f"sole-{len(uncopied)}", min_isr=1, replicas="1", brokers=1, config=[TIERED])
+        site = Site(f"sole-{len(uncopied)}", min_isr=1, replicas="1", brokers=1,
+                    config=[TIERED, UNSYNCED])
         site.write(EARLY)
         site.copy_until(len(EARLY))
         if uncopied:
