@@ -1,10 +1,13 @@
 #!/usr/bin/python3
-"""One broker's syncs are slow, but too short for a failover. jepsen/shim delays them."""
+"""One broker's syncs are slow under a light load. jepsen/shim delays them."""
 import json
 import os
 import re
 import struct
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from http.client import OK
 from pathlib import Path
 
 from lib import (BIN, DIR, ROOT, Cluster, case, http_get, main, new_topic, require_free_space,
@@ -15,40 +18,73 @@ sys.path.append(os.path.join(ROOT, "jepsen"))
 from nemesis import preload  # noqa: E402
 
 TIMEOUT_S = 120
-SYNC_MS = 200
+FAULTS = Path(DIR, "faults")
 
 
-@case
-def the_log_the_console_and_doctor_name_the_disk() -> None:
-    faults = Path(DIR, "faults")
-    faults.write_bytes(bytes(preload.SIZE))
-    cluster = Cluster(controllers=1, broker=["craft.journal.bytes=1048576"])
-    cluster.options.append("--console")
+def set_sync_ms(ms: int) -> None:
+    offset, kind = preload.FIELDS["sync_delay_ms"]
+    with FAULTS.open("r+b") as file:
+        os.pwrite(file.fileno(), struct.pack(kind, ms), offset)
+
+
+def start_with_shim(cluster: Cluster) -> None:
     cluster.wrapper = ["env", f"LD_PRELOAD={os.path.realpath(BIN)}/../jepsen/faults.so",
-                       f"JEPSEN_FAULTS={faults}", "ASAN_OPTIONS=verify_asan_link_order=0"]
+                       f"JEPSEN_FAULTS={FAULTS}", "ASAN_OPTIONS=verify_asan_link_order=0"]
     cluster.start("broker-3")
     cluster.wrapper = ()
+
+
+@contextmanager
+def loaded(name: str, sync_ms: int) -> Iterator[Cluster]:
+    FAULTS.write_bytes(bytes(preload.SIZE))
+    cluster = Cluster(name, controllers=1, broker=["craft.journal.bytes=1048576"])
+    cluster.options.append("--console")
+    start_with_shim(cluster)
     cluster.start()
     writer = Writer(cluster, new_topic(cluster, "slow", 3), 3, rate=20)
     writer.start()
-    offset, kind = preload.FIELDS["sync_delay_ms"]
-    with faults.open("r+b") as file:
-        os.pwrite(file.fileno(), struct.pack(kind, SYNC_MS), offset)
-
-    def is_named(rows: list[dict[str, object]]) -> bool:
-        return any(row["nodes"] == [3] and "stop the broker" in str(row["advice"]) and
-                   re.fullmatch(r"a slow disk: a sync takes \d{3} ms", str(row["finding"]))
-                   for row in rows)
-    cluster.node("broker-3").wait_for_line("disk: syncs stay slow")
-    wait_for(lambda: is_named(json.loads(
-        http_get(cluster.node("broker-1"), "/console/health")[1])["findings"]), TIMEOUT_S,
-        "the console's finding")
-    wait_for(lambda: is_named(json.loads(cluster.craft(
-        "doctor", "-b", cluster.bootstrap, "--format", "json", timeout=TIMEOUT_S)[1])), TIMEOUT_S,
-        "the finding of doctor")
+    wait_for(lambda: is_ready(cluster), TIMEOUT_S, "the first start")
+    set_sync_ms(sync_ms)
+    yield cluster
     writer.stopping.set()
     writer.join()
     assert not writer.failed, writer.failed
+
+
+def is_ready(cluster: Cluster) -> bool:
+    return http_get(cluster.node("broker-3"), "/health/ready")[0] == OK
+
+
+def is_named(rows: list[dict[str, object]]) -> bool:
+    return any(row["nodes"] == [3] and "stop the broker" in str(row["advice"]) and
+               re.fullmatch(r"a slow disk: a sync takes \d{3} ms", str(row["finding"]))
+               for row in rows)
+
+
+@case
+def the_log_the_console_and_doctor_name_a_disk_that_is_not_replaced() -> None:
+    with loaded("named", 200) as cluster:
+        cluster.node("broker-3").wait_for_line("disk: syncs stay slow")
+        wait_for(lambda: is_named(json.loads(
+            http_get(cluster.node("broker-1"), "/console/health")[1])["findings"]), TIMEOUT_S,
+            "the console's finding")
+        wait_for(lambda: is_named(json.loads(cluster.craft(
+            "doctor", "-b", cluster.bootstrap, "--format", "json", timeout=TIMEOUT_S)[1])),
+            TIMEOUT_S, "the finding of doctor")
+
+
+@case
+def a_broker_that_is_replaced_stays_ready_and_starts_again() -> None:
+    with loaded("replaced", 600) as cluster:
+        def is_replaced() -> bool:
+            assert is_ready(cluster)
+            return "its disk is slow" in cluster.log_text("controller-1")
+        wait_for(is_replaced, TIMEOUT_S, "the failover")
+        assert is_ready(cluster)
+        cluster.kill("broker-3")
+        start_with_shim(cluster)
+        wait_for(lambda: is_ready(cluster), TIMEOUT_S, "the start on the slow disk")
+        set_sync_ms(0)
 
 
 require_free_space()
