@@ -7,11 +7,13 @@ import subprocess
 from contextlib import closing
 from http.client import HTTPConnection
 
-from lib import BIN, DIR, Node, case, free_port_base, main, unique, wait_for
+from lib import BIN, DIR, Node, case, free_port, free_port_base, main, unique, wait_for
+from own_nodes import listeners, site, tool
 
 DEADLINE_S = 60
 CONTROLLERS, BROKER = (1, 2, 3), 4
 METADATA = "__cluster_metadata-0"
+OTHER_CLUSTER = "MjIyMjIyMjIyMjIyMjIyMg"
 
 
 class Peer(Node):
@@ -181,6 +183,36 @@ def an_empty_static_voter_that_starts_first_elects_no_old_log() -> None:
     assert "123456789" in setting("get", "defaults")
     first.stop()
     third.stop()
+
+
+@case
+def two_static_voters_are_not_formatted_beside_the_only_log() -> None:
+    """They would elect an empty log, and the survivor would drop its own."""
+    with site("two-lost") as at:
+        ports = {number: free_port() for number in CONTROLLERS}
+        voters = ",".join(f"{number}@127.0.0.1:{port}" for number, port in ports.items())
+        for number, port in ports.items():
+            node = at.add(number, {
+                "process.roles": "controller", "listeners": listeners(CONTROLLER=port),
+                "controller.listener.names": "CONTROLLER", "controller.quorum.voters": voters,
+                "craft.disk.reserve.bytes": "0"})
+            node.format()  # a first start, one node after the other
+            node.start()
+            node.wait_for_line("controller: listening")
+        first, second, survivor = at.nodes
+        wait_for(lambda: "3" in tool("kafka-cluster", "list-endpoints", "--bootstrap-controller",
+                                     survivor.address).stdout.split(), DEADLINE_S, "metadata")
+        for node in at.nodes:
+            node.kill()
+        survivor.start()  # so that it does not lead
+        survivor.wait_for_line("controller: listening")
+        for node in first, second:
+            node.wipe()
+        assert "have no leader" in first.format(status=1) and not os.path.exists(first.path)
+        second.cluster_id = OTHER_CLUSTER
+        second.format()
+        survivor.stop()
+        first.format()
 
 
 @case

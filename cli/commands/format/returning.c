@@ -1,7 +1,9 @@
 /* Asks the quorum whether it knows a controller that is being formatted; see returning.h. */
 #include "cli/commands/format/returning.h"
 
+#include "base/search.h"
 #include "cli/client/client.h"
+#include "cli/commands/format/static_voter.h"
 #include "cli/commands/migrate/remote.h"
 #include "daemon/daemon.h"
 #include "daemon/format/format_voters.h"
@@ -98,8 +100,23 @@ bool format_is_returning_voter(struct cli *cli, const struct daemon_format_optio
     return founds && ask(cli, options, &voters, listener);
 }
 
+/* An election that is under way has its time. */
+static void refuse_without_leader(struct cli *cli, int64_t paused_ms)
+{
+    if (paused_ms >= TIMEOUT_MS) {
+        cli_fail(cli, "the static voters have no leader, and this one is empty. With another empty "
+                      "voter it would elect an empty log. Start the other voters on their own "
+                      "disks, and format again. If those are lost, see runbook-quorum-lost.md");
+    }
+}
+
 void format_refuse_returning_voter(struct cli *cli, const struct daemon_format_options *options)
 {
+    /* Of an odd number, an empty voter would not help to elect one that has metadata anyway. */
+    char **voters = settings_list(options->settings, "controller.quorum.voters", &cli->arena);
+    if (strings_count(voters) % 2 == 1) {
+        format_await_leader(cli, options->settings, options->cluster_id, refuse_without_leader);
+    }
     if (format_is_returning_voter(cli, options)) {
         int32_t id = settings_int(options->settings, "node.id");
         cli_fail(

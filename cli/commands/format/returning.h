@@ -12,7 +12,8 @@
  * be formatted in any order. */
 bool format_is_returning_voter(struct cli *cli, const struct daemon_format_options *options);
 
-/* Ends the command in that case. */
+/* Ends the command in that case, and for a static voter that would have to wait for a leader
+ * (static_voter.h). */
 void format_refuse_returning_voter(struct cli *cli, const struct daemon_format_options *options);
 
 #endif

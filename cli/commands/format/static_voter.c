@@ -1,9 +1,8 @@
-/* See voters.h. */
-#include "cli/commands/run/voters.h"
+/* See static_voter.h. */
+#include "cli/commands/format/static_voter.h"
 
 #include "cli/client/client.h"
 #include "cli/commands/migrate/remote.h"
-#include "cli/commands/run/peers.h"
 #include "daemon/daemon.h"
 #include "daemon/format/format_state.h"
 
@@ -18,7 +17,7 @@ static bool lacks_metadata(const struct wire_describe_quorum_response_topics_par
 }
 
 static bool must_wait(struct cli *cli, const struct metadata_quorum_address *voters, int count,
-                      int32_t own_id)
+                      int32_t own_id, struct slice cluster_id)
 {
     struct wire_describe_quorum_request_topics_partitions partition = {0};
     struct wire_describe_quorum_request_topics topic = {.topic_name =
@@ -31,6 +30,7 @@ static bool must_wait(struct cli *cli, const struct metadata_quorum_address *vot
     for (const struct metadata_quorum_address *v = voters; v < voters + count; v++) {
         if (v->id >= 0 && v->id != own_id) {
             client_set_node(cli, v->id, slice_str(v->address.host), v->address.port);
+            net_client_expect(client_node_net(cli, v->id), cluster_id, v->id);
             queries[asked++].call = *CLIENT_CALL(v->id, DESCRIBE_QUORUM, 0, &request);
         }
     }
@@ -53,7 +53,8 @@ static bool must_wait(struct cli *cli, const struct metadata_quorum_address *vot
     return has_seen_quorum && without_metadata <= count / 2;
 }
 
-void run_voters_await(struct cli *cli, const struct settings *settings)
+void format_await_leader(struct cli *cli, const struct settings *settings, struct slice cluster_id,
+                         void (*before_pause)(struct cli *cli, int64_t paused_ms))
 {
     struct arena *arena = &cli->arena;
     char **listed = settings_list(settings, "controller.quorum.voters", arena);
@@ -78,18 +79,11 @@ void run_voters_await(struct cli *cli, const struct settings *settings)
                              .controllers = true,
                              .timeout_ms = TIMEOUT_MS,
                              .security = security.net});
-        for (bool is_first = true; must_wait(cli, voters, count, settings_int(settings, "node.id"));
-             is_first = false) {
-            if (is_first) {
-                cli_say(cli,
-                        "waiting for a leader: the volume is empty, so a vote of this node could "
-                        "lose metadata. Start the other voters. If they have lost their "
-                        "volumes too, see runbook-quorum-lost.md");
-            }
+        int32_t own_id = settings_int(settings, "node.id");
+        for (int64_t paused_ms = 0; must_wait(cli, voters, count, own_id, cluster_id);
+             paused_ms += PAUSE_MS) {
+            before_pause(cli, paused_ms);
             client_pause(cli, PAUSE_MS);
-            if (run_must_stop()) {
-                cli_end(cli, CLI_OK);
-            }
         }
         client_close(cli);
     }
