@@ -139,6 +139,11 @@ static bool step(struct failover *f, int32_t sender, bool is_heartbeat)
     controller_standbys_view(f->standbys, &arena, &view);
     decide_links_set_time(f->links, view.now_ms);
     struct failover_plan plan = decide_failover(&in, &view);
+    if (plan.action == FAILOVER_HAND_OVER &&
+        controller_standbys_await(f->standbys, *f->node, plan.node_id)) {
+        plan =
+            (struct failover_plan){.action = FAILOVER_NONE, .next_ms = view.now_ms + INTERVAL_MS};
+    }
     bool has_acted = plan.action != FAILOVER_NONE && carry_out(f, &plan);
     if (plan.action == FAILOVER_NONE) {
         set_timer(f, plan.next_ms);

@@ -1,12 +1,15 @@
 /* See standbys.h. */
 #include "controller/liveness/standbys.h"
 
+enum { CATCH_UP_MS = 1000 };
+
 void controller_standbys_begin(struct standbys *s)
 {
     s->fault_seen_ms = net_now_ms(s->heartbeats->loop);
     s->chosen = NULL;
     for (int i = 0; i < s->count; i++) {
         s->known[i].seeker_count = 0;
+        s->known[i].awaited_until_ms = 0;
     }
 }
 
@@ -43,6 +46,28 @@ static struct standby *standby_of(struct standbys *s, int32_t id)
     s->count %= NODE_VOTERS_MAX; /* full only if voters were replaced */
     s->known[s->count] = (struct standby){.id = id};
     return &s->known[s->count++];
+}
+
+static bool is_behind(struct node *node, int32_t id)
+{
+    struct node_state state;
+    node_describe(node, &state);
+    for (int i = 0; i < state.voter_count; i++) {
+        if (state.voters[i].id == id) {
+            return state.voters[i].log_end_offset < state.log_end_offset;
+        }
+    }
+    return false;
+}
+
+bool controller_standbys_await(struct standbys *s, struct node *node, int32_t id)
+{
+    struct standby *standby = standby_of(s, id);
+    int64_t now_ms = net_now_ms(s->heartbeats->loop);
+    if (standby->awaited_until_ms == 0) {
+        standby->awaited_until_ms = now_ms + CATCH_UP_MS;
+    }
+    return now_ms < standby->awaited_until_ms && is_behind(node, id);
 }
 
 void controller_standbys_choose(struct standbys *s, int32_t id)

@@ -12,6 +12,7 @@ struct standby {
     int32_t id;
     bool was_tried;
     int64_t fetch_ms;
+    int64_t awaited_until_ms; /* 0: no hand-over has waited for it in this term */
     int32_t seekers[STANDBY_SEEKERS_MAX];
     size_t seeker_count;
 };
@@ -30,6 +31,10 @@ struct standbys {
 
 /* This controller has become active. */
 void controller_standbys_begin(struct standbys *s);
+
+/* Should a hand-over wait? A standby that lacks a record would lose the election, and use up its
+ * try. It gets a second to catch up. */
+bool controller_standbys_await(struct standbys *s, struct node *node, int32_t id);
 
 /* It hands over to that standby. */
 void controller_standbys_choose(struct standbys *s, int32_t id);
