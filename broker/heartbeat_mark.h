@@ -1,9 +1,9 @@
 /* Tells a snapshot of a running broker's disk from the disk that a crash has left.
  *
  * Every 10 s the broker notes in each log directory where the metadata log was at its last
- * heartbeat. A controller fences a silent broker within five sessions. So if the next process
- * replays a much longer time after that place, in which one controller was active without a break
- * and left the broker unfenced, then the broker outlived the directory's content. No log there is
+ * heartbeat. A controller fences a silent broker within 70 s or one session. So if the next process
+ * replays a longer time after that place, in which one controller was active without a break and
+ * left the broker unfenced, then the broker outlived the directory's content. No log there is
  * intact (replica/logdir/synced.h).
  *
  * Only such evidence counts. Without it a broker has crashed, however long ago that was:

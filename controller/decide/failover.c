@@ -10,6 +10,9 @@ enum {
     /* Fencing all brokers makes no partition writable, and ends with one leader for all. But in
      * the end the metadata must say that they are down. */
     SHARED_SILENCE_SESSIONS = 5,
+    /* Unless one session is longer. Brokers do not know this controller's session, and take 90 s
+     * without a fencing for proof that they ran (broker/heartbeat_mark.h). */
+    SHARED_SILENCE_MS_MAX = 70000,
     RECHECK_MS = 100, /* while brokers are missing, and the evidence keeps changing */
     /* A probe's response or a fetch shows life for so long: two intervals of idle fetches. */
     SIGN_OF_LIFE_MS = 1000,
@@ -94,7 +97,8 @@ static bool is_gone(const struct failover_view *view, const struct failover_sess
 static int64_t session_end_ms(const struct failover_view *view, const struct failover_session *s,
                               bool is_shared)
 {
-    int64_t latest_ms = s->heartbeat_ms + SHARED_SILENCE_SESSIONS * view->session_ms;
+    int64_t shared_ms = min_i64(SHARED_SILENCE_SESSIONS * view->session_ms, SHARED_SILENCE_MS_MAX);
+    int64_t latest_ms = s->heartbeat_ms + max_i64(shared_ms, view->session_ms);
     int64_t end_ms = max_i64(s->heartbeat_ms, view->resumed_ms) + view->session_ms;
     return is_shared ? latest_ms : min_i64(end_ms, latest_ms);
 }
