@@ -7,6 +7,7 @@
 #include "base/system.h"
 #include "cli/client/admin/users.h"
 #include "metadata/record/record.h"
+#include "security/sasl/client.h"
 #include "security/sasl/secret.h"
 
 enum { PASSWORD_MAX = 1024 };
@@ -125,20 +126,37 @@ const struct cli_verb cli_user_add = {
 
 /* ---- remove ---- */
 
-static void remove_user(struct cli *cli)
+static bool authenticates_by(const struct cli *cli, int8_t mechanism)
 {
-    const char *name = cli->args.words[0];
-    const struct wire_describe_user_scram_credentials_response *answer = users_ask(cli, name);
+    const struct net_security *security = client_security(cli);
+    return security != NULL && security->login != NULL &&
+           strcmp(sasl_mechanism_name(security->login->mechanism), users_mechanism(mechanism)) == 0;
+}
+
+/* Removes the credential of this command's own mechanism, or the others. Returns their number. */
+static int remove_credentials(struct cli *cli,
+                              const struct wire_describe_user_scram_credentials_response *answer,
+                              bool is_own)
+{
     int removed = 0;
     for (int32_t i = 0; i < answer->results_count; i++) {
         for (int32_t k = 0; k < answer->results[i].credential_infos_count; k++) {
             int8_t mechanism = answer->results[i].credential_infos[k].mechanism;
-            if (is_wanted(cli, mechanism)) {
-                users_remove(cli, slice_str(name), mechanism);
+            if (is_wanted(cli, mechanism) && authenticates_by(cli, mechanism) == is_own) {
+                users_remove(cli, slice_str(cli->args.words[0]), mechanism);
                 removed++;
             }
         }
     }
+    return removed;
+}
+
+static void remove_user(struct cli *cli)
+{
+    const char *name = cli->args.words[0];
+    const struct wire_describe_user_scram_credentials_response *answer = users_ask(cli, name);
+    int removed = remove_credentials(cli, answer, false);
+    removed += remove_credentials(cli, answer, true); /* last: it may end this connection */
     if (removed == 0) {
         cli_fail(cli, "user not found: %s", name);
     }

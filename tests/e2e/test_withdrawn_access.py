@@ -3,9 +3,11 @@
 import base64
 import hashlib
 import select
+from pathlib import Path
 from typing import Any
 
-from console_client import with_remote_broker
+import cli_lib
+from console_client import craft, with_remote_broker
 from guarded import MODULES, Guarded, password_of, scram
 from lib import case, main, wait_for
 from probes import errors
@@ -74,6 +76,25 @@ def only_the_removed_credentials_connections_are_closed() -> None:
         for count in 3, 1:  # of the broker, and of the controller
             node.wait_for_line('access is withdrawn principal="User:alice" reason="the SCRAM '
                                f'credential was removed" connections_closed={count}')
+
+
+@case
+def an_administrator_can_remove_its_own_user() -> None:
+    with with_scram("own") as node:
+        node.allow("alice", ("ALTER", "CLUSTER", "kafka-cluster"))
+        craft(node, "user", "add", "alice", typed="old\n")
+        other = connect(node.port, "alice", "old")
+        config = Path(node.dir, "scram.properties")
+        config.write_text("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\n"
+                          f'sasl.jaas.config={SCRAM} username="alice" password="old";\n')
+        cli_lib.craft("user", "remove", "alice", "-b", f"127.0.0.1:{node.port}",
+                      "--command-config", str(config))
+        assert is_closed(other) and "alice" not in craft(node, "user", "list")
+
+        set_user(node.broker("admin"), "alice", "new")
+        own = connect(node.port, "alice", "new")
+        remove_user(own, "alice")
+        assert is_closed(own)
 
 
 @case

@@ -102,7 +102,7 @@ static void maybe_close(void *arg, const struct net_session *session)
         map_put(&sweep->closed, fields, closed);
     }
     closed->count++;
-    net_conn_close(session->conn);
+    net_session_end(session);
 }
 
 static void run_sweep(const struct daemon_revoker *revoker, int64_t wall_ms)
