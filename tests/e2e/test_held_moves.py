@@ -7,7 +7,7 @@ from pathlib import Path
 
 import tiers
 from cli_lib import FAILED, at, json_at
-from lib import BIN, DIR, Cluster, case, main, produce_all, wait_for
+from lib import BIN, DIR, Cluster, case, main, produce_all, scrape, wait_for
 
 STORE = Path(tiers.new_store())
 
@@ -31,6 +31,12 @@ def move_file(topic: str, target: list[int]) -> str:
     return str(path)
 
 
+def requests(cluster: Cluster, api: str) -> float:
+    """Of the broker that the waiting drain asks."""
+    return scrape(cluster.node("broker-2")).value("kafka_network_requestmetrics_requests_total",
+                                                  request=api) or 0
+
+
 @case
 def nothing_tiered_moves_while_the_archive_is_on_hold(cluster: Cluster) -> None:
     for topic in "a", "b":
@@ -50,10 +56,14 @@ def nothing_tiered_moves_while_the_archive_is_on_hold(cluster: Cluster) -> None:
     wait_for(lambda: replicas(cluster, "local") == [2], 60, "the other topic moves")
 
     with subprocess.Popen([f"{BIN}/craft", "broker", "drain", "1", "--wait", "-b",
-                           cluster.bootstrap], stdout=subprocess.DEVNULL,
+                           cluster.address("broker-2")], stdout=subprocess.DEVNULL,
                           stderr=subprocess.PIPE, text=True) as drain:
         try:
             assert drain.stderr and any("waiting for 2 partitions" in line for line in drain.stderr)
+            apis = "DescribeArchives", "ListPartitionReassignments"
+            polls, surveys = (requests(cluster, api) for api in apis)
+            wait_for(lambda: requests(cluster, apis[0]) > polls + 20, 60, "the drain polls")
+            assert requests(cluster, apis[1]) < surveys + 9, "it keeps each survey in memory"
             assert replicas(cluster, "a") == replicas(cluster, "b") == [1]
             at(cluster, "archive", "release", "--yes")
             assert drain.wait(60) == 0
@@ -76,8 +86,11 @@ def only_the_damaged_partition_stays(cluster: Cluster) -> None:
     assert "1 partitions on hold" in at(cluster, "broker", "drain", "1", status=FAILED)[1]
     wait_for(lambda: replicas(cluster, "whole") == [2], 60, "the other topic moves")
     assert replicas(cluster, "damaged") == [1]
+    cluster.stop("controller-1")
+    cluster.start("controller-1", overrides=["remote.log.storage.system.enable=false"])
+    assert "1 partitions on hold" in at(cluster, "broker", "drain", "1", status=FAILED)[1]
 
 
 main(needs_nodes=True, controllers=1, brokers=2, cluster_wide="craft.balancer.disk.percent=100",
      overrides=[*tiers.settings(str(STORE)), "craft.remote.delete.delay.ms=86400000",
-                "craft.remote.max.lag.ms=300"])
+                "craft.remote.max.lag.ms=300", "craft.http.listener=127.0.0.1:0"])

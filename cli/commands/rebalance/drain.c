@@ -5,10 +5,11 @@
 #include "cli/client/admin/throttle.h"
 #include "cli/commands/rebalance/carry.h"
 #include "cli/commands/rebalance/drained.h"
+#include "cli/commands/rebalance/held.h"
 #include "cli/commands/rebalance/space.h"
 #include "base/search.h"
 
-enum { PAUSE_MS = 200, HOLD_PAUSE_MS = 2000 };
+enum { PAUSE_MS = 200 };
 
 /* ---- what can't move ---- */
 
@@ -203,17 +204,20 @@ static void begin(struct cli *cli, struct parts *moves, const struct survey *sur
 static struct parts move_all(struct cli *cli, struct survey *survey, struct parts kept)
 {
     struct parts moves = survey_moves(cli, survey);
-    bool has_waited = false;
+    int64_t held_since_ms = -1;
     /* New topics may come to the broker meanwhile. */
     while ((moves.count > 0 || survey->held.count > 0) && !cli->has_failed) {
-        if (moves.count == 0 && !has_waited) {
-            has_waited = true;
+        int32_t held =
+            moves.count == 0
+                ? survey->held.count
+                : carry_out(cli, &moves, carry_options_of(cli, REASSIGNMENTS_KEEP_SIZE_IF_ABLE));
+        if (held > 0 && held_since_ms < 0) {
+            held_since_ms = client_now_ms(cli);
             cli_say(cli, "waiting for %" PRId32 " partitions on hold; see `craft archive status`",
-                    survey->held.count);
+                    held);
         }
-        if (moves.count == 0 ||
-            carry_out(cli, &moves, carry_options_of(cli, REASSIGNMENTS_KEEP_SIZE_IF_ABLE)) > 0) {
-            client_pause(cli, HOLD_PAUSE_MS);
+        if (held > 0) {
+            held_pause(cli, held_since_ms);
         }
         kept = survey_broker(cli, survey->drained, survey);
         moves = survey_moves(cli, survey);

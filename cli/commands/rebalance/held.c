@@ -5,6 +5,8 @@
 #include "cli/client/admin/configs.h"
 #include "metadata/remote.h"
 
+enum { PAUSE_MS_MIN = 100, PAUSE_MS_MAX = 30 * 1000, ELAPSED_PER_PAUSE = 10 };
+
 /* A topic whose setting cannot be read counts as tiered. */
 static bool is_tiered(const struct wire_describe_configs_response_results *topic)
 {
@@ -37,18 +39,42 @@ static struct parts tiered_among(struct cli *cli, const struct parts *parts)
     return tiered;
 }
 
-struct parts held_among(struct cli *cli, const struct parts *parts)
+/* NULL: nothing is on hold. A controller without a store does not say what is. */
+static const struct wire_describe_archives_response *ask_holds(struct cli *cli)
 {
-    struct parts held = {0};
     struct wire_describe_archives_request request = {0};
     const void *body;
     enum err e = ask_try(cli, NULL, CLIENT_CALL(ASK_ACTIVE, DESCRIBE_ARCHIVES, 0, &request), &body);
-    if (e == ERR_UNSUPPORTED_VERSION || parts->count == 0) {
-        return held;
+    if (e == ERR_UNSUPPORTED_VERSION) {
+        return NULL;
     }
     ask_need(cli, NULL, e);
     const struct wire_describe_archives_response *archive = body;
-    if (archive->hold != METADATA_HOLD_NONE ||
+    bool is_free = archive->has_holds
+                       ? archive->hold == METADATA_HOLD_NONE && archive->damaged_partitions == 0
+                       : archive->generation == 0;
+    return is_free ? NULL : archive;
+}
+
+void held_pause(struct cli *cli, int64_t since_ms)
+{
+    int64_t due_ms = 2 * client_now_ms(cli) - since_ms;
+    do {
+        int64_t pause_ms = (client_now_ms(cli) - since_ms) / ELAPSED_PER_PAUSE;
+        client_pause(cli, min_i64(max_i64(pause_ms, PAUSE_MS_MIN), PAUSE_MS_MAX));
+        client_restart_clock(cli);
+    } while (client_now_ms(cli) < due_ms && ask_holds(cli) != NULL);
+}
+
+struct parts held_among(struct cli *cli, const struct parts *parts)
+{
+    struct parts held = {0};
+    const struct wire_describe_archives_response *archive =
+        parts->count == 0 ? NULL : ask_holds(cli);
+    if (archive == NULL) {
+        return held;
+    }
+    if (!archive->has_holds || archive->hold != METADATA_HOLD_NONE ||
         archive->damaged_partitions > archive->damage_count) {
         return tiered_among(cli, parts);
     }
