@@ -131,6 +131,26 @@ def a_queue_goes_through_an_upgrade_and_back_to(commit: str) -> None:
 
 
 @case_with_last_release
+def the_plan_names_a_provider_without_a_limit_in_a_cluster_of(commit: str) -> None:
+    provider = "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
+    cluster = Cluster("providers", controllers=1, brokers=1, overrides=[
+        "config.providers=env", f"config.providers.env.class={provider}"])
+    cluster.options[cluster.options.index("--bin") + 1] = bin_of(commit)
+    cluster.start()
+
+    def is_named() -> bool:
+        return "uses the config provider env" in at(cluster, "upgrade", "plan")[1]
+    at(cluster, "config", "set", "broker", "1", "listener.name.other.ssl.keystore.type=PEM")
+    assert not is_named()
+    at(cluster, "config", "set", "broker", "1", "listener.name.other.ssl.key.password=${env:PATH}")
+    assert is_named()
+    cluster.options += ["--override", "config.providers.env.param.allowlist.pattern=PATH"]
+    restart_from(cluster, "broker-1", bin_of(commit))
+    assert not is_named()
+    restart_from(cluster, "broker-1", BIN)
+
+
+@case_with_last_release
 def the_plan_fails_only_beside_a_node_older_than(commit: str) -> None:
     cluster = Cluster("plan", controllers=1, brokers=2)
     cluster.options[cluster.options.index("--bin") + 1] = bin_of(commit)
