@@ -1,6 +1,8 @@
 /* ListConfigResources (KIP-1142; version 0 is KIP-1000's ListClientMetricsResources): what there is
- * that could have dynamic settings, and, for groups and client metrics, what has some. */
+ * that could have dynamic settings, and, for groups and client metrics, what has some. One
+ * type is ours, and is listed only if it is named. */
 #include "broker/api/api.h"
+#include "health/exposure.h"
 #include "proto/kafka/wire.h"
 
 enum { VERSION_TYPES = 1 };
@@ -59,6 +61,21 @@ static void add_configured(struct listing *l, int8_t type)
     }
 }
 
+static void add_overrides(struct listing *l, int8_t type)
+{
+    struct metadata_iter it = metadata_configs(l->broker->image);
+    for (const struct metadata_config_resource *r; (r = metadata_config_next(&it)) != NULL;) {
+        bool has_any = false;
+        for (enum health_cause cause = 0; cause < HEALTH_CAUSES; cause++) {
+            has_any |=
+                !slice_is_null(metadata_config_value(r, slice_str(health_causes[cause].setting)));
+        }
+        if (has_any && r->key.type == METADATA_CONFIG_TOPIC) {
+            add(l, type, r->key.name);
+        }
+    }
+}
+
 static const struct {
     int8_t type;
     int16_t since;
@@ -69,6 +86,7 @@ static const struct {
     {METADATA_CONFIG_BROKER_LOGGER, VERSION_TYPES, add_brokers},
     {METADATA_CONFIG_CLIENT_METRICS, 0, add_configured},
     {METADATA_CONFIG_GROUP, VERSION_TYPES, add_configured},
+    {HEALTH_RESOURCE_OVERRIDES, VERSION_TYPES, add_overrides},
 };
 
 static bool is_known(int8_t type, int16_t version)
@@ -88,7 +106,7 @@ static bool is_wanted(const struct wire_list_config_resources_request *request, 
             return true;
         }
     }
-    return request->resource_types_count == 0;
+    return request->resource_types_count == 0 && type != HEALTH_RESOURCE_OVERRIDES;
 }
 
 void broker_api_list_config_resources(void *broker, struct net_request *req)

@@ -111,7 +111,10 @@ static bool refuses_writes(struct telling *t, const struct metadata_partition *p
 
 static void put_partition(struct telling *t, const struct metadata_partition *p, struct buf *out)
 {
-    buf_printf(out, "[%d,", p->leader);
+    uint8_t leader[TEXT_I64_BYTES_MAX];
+    buf_put_str(out, "[");
+    buf_put(out, leader, (size_t)(text_write_i64(leader, p->leader) - leader));
+    buf_put_str(out, ",");
     text_put_ids(out, metadata_replicas(p).items, metadata_replicas(p).count);
     buf_put_str(out, ",");
     text_put_ids(out, metadata_isr(p).items, metadata_isr(p).count);
@@ -129,7 +132,9 @@ static void begin_topic(struct telling *t, struct buf *out)
     buf_put_str(out, t->begun ? ",{\"name\":" : "{\"topics\":[{\"name\":");
     t->begun = true;
     metadata_quote(out, t->topic->name);
-    buf_printf(out, ",\"id\":\"%s\"", uuid_text(t->topic->id).text);
+    buf_put_str(out, ",\"id\":\"");
+    buf_put_str(out, uuid_text(t->topic->id).text);
+    buf_put_str(out, "\"");
     if (metadata_mirror_of_topic(t->image, t->topic->id) != NULL) {
         buf_put_str(out, ",\"readOnly\":\"mirrored\"");
     } else if (metadata_mirrored_topic(t->image, t->topic->id).is_frozen) {

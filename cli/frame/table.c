@@ -207,7 +207,7 @@ void table_put_escaped(struct buf *out, struct slice text)
         } else if (c < 0x20 || c == 0x7f) {
             buf_printf(out, "\\x%02x", c);
         } else {
-            buf_put(out, &c, 1);
+            buf_put_u8(out, c);
         }
     }
 }
@@ -252,7 +252,7 @@ static size_t width_of(struct slice text)
 static void pad(struct buf *out, size_t width)
 {
     for (size_t i = 0; i < width; i++) {
-        buf_put_str(out, " ");
+        buf_put_u8(out, ' ');
     }
 }
 

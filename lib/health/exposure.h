@@ -31,6 +31,10 @@ struct health_cause_names {
 
 extern const struct health_cause_names health_causes[HEALTH_CAUSES];
 
+/* A resource type of ours for ListConfigResources: the topics that have one of those settings of
+ * their own. All others inherit the same values, so a client need not describe each. */
+enum { HEALTH_RESOURCE_OVERRIDES = 102 };
+
 /* ---- what all topics share (basis.c) ---- */
 
 /* A line of a node's file, or a stored setting of brokers, that exposes topics or the next one. */

@@ -3,10 +3,12 @@
 
 #include <stdlib.h>
 
+#include "base/grow.h"
 #include "base/search.h"
 #include "cli/client/admin/features.h"
 #include "cli/client/admin/reassignments.h"
 #include "health/exposure.h"
+#include "metadata/security/acl.h"
 #include "metadata/settings/settings.h"
 
 enum { CONFIGS_VERSION = 4 };
@@ -119,8 +121,79 @@ static bool knows_files(const struct health_facts *facts, const struct health_ba
     return knows_all;
 }
 
+/* Like cluster_ask() for all topics, with the operations that are allowed on each. */
+static void ask_topics(struct cli *cli)
+{
+    struct wire_metadata_request *request = cluster_question(NULL, 0, &cli->arena);
+    request->include_topic_authorized_operations = true;
+    const void *body = NULL;
+    ask_need(cli, NULL,
+             client_call(cli, CLIENT_CALL(CLIENT_ANY, METADATA, CLUSTER_METADATA_VERSION, request),
+                         &body));
+    cli->metadata = body;
+    for (int32_t i = 0; i < cli->metadata->brokers_count; i++) {
+        const struct wire_metadata_response_brokers *broker = &cli->metadata->brokers[i];
+        client_set_node(cli, broker->node_id, broker->host, broker->port);
+    }
+}
+
+/* Fills `names` with the topics that have such a setting of their own. False: they are not known,
+ * as with Apache Kafka. */
+static bool list_overrides(struct cli *cli, struct map *names)
+{
+    int8_t type = HEALTH_RESOURCE_OVERRIDES;
+    struct wire_list_config_resources_request request = {&type, 1};
+    const void *body = NULL;
+    enum err e =
+        client_call_once(cli, CLIENT_CALL(CLIENT_ANY, LIST_CONFIG_RESOURCES, 1, &request), &body);
+    const struct wire_list_config_resources_response *listed = body;
+    bool is_known = e == ERR_NONE && listed->error_code == ERR_NONE;
+    for (int32_t i = 0; is_known && i < listed->config_resources_count; i++) {
+        map_put(names, listed->config_resources[i].resource_name, cli);
+    }
+    return is_known;
+}
+
+/* Each denial would be a line of the broker's audit log. */
+static bool may_describe(const struct wire_metadata_response_topics *t)
+{
+    return !slice_is_null(t->name) &&
+           (t->topic_authorized_operations == INT32_MIN ||
+            (t->topic_authorized_operations & 1 << METADATA_OPERATION_DESCRIBE_CONFIGS) != 0);
+}
+
+/* Returns for each topic the one whose description holds for it, or null, and adds those to
+ * `chosen`. One topic stands for all that have no setting of their own. */
+static const struct slice *choose_topics(struct cli *cli, struct wire_metadata_response *chosen)
+{
+    const struct wire_metadata_response *all = cli->metadata;
+    struct slice *names = ARENA_ARRAY(&cli->arena, (size_t)all->topics_count, struct slice);
+    struct slice plain = SLICE_NULL;
+    struct map overrides = {0};
+    bool may_any = false;
+    for (int32_t i = 0; i < all->topics_count; i++) {
+        may_any |= may_describe(&all->topics[i]);
+    }
+    bool is_known = may_any && list_overrides(cli, &overrides);
+    for (int32_t i = 0; i < all->topics_count; i++) {
+        const struct wire_metadata_response_topics *t = &all->topics[i];
+        if (may_describe(t)) {
+            bool is_plain = is_known && map_get(&overrides, t->name) == NULL;
+            plain = is_plain && slice_is_null(plain) ? t->name : plain;
+            names[i] = is_plain ? plain : t->name;
+        }
+        if (!slice_is_null(names[i]) && slice_eq(names[i], t->name)) {
+            chosen->topics = GROW(&cli->arena, chosen->topics, chosen->topics_count);
+            chosen->topics[chosen->topics_count++] = *t;
+        }
+    }
+    map_fini(&overrides);
+    return names;
+}
+
 const struct slice *exposure_of_topics(struct cli *cli)
 {
+    ask_topics(cli);
     const struct wire_metadata_response *metadata = cli->metadata;
     struct slice *texts =
         ARENA_ARRAY(&cli->arena, (size_t)metadata->topics_count + 1, struct slice);
@@ -129,8 +202,10 @@ const struct slice *exposure_of_topics(struct cli *cli)
     }
     struct health_facts facts = {0};
     health_read_features(features_ask(cli, CLIENT_ANY), &facts);
+    struct wire_metadata_response chosen = {0};
+    const struct slice *names = choose_topics(cli, &chosen);
     struct wire_describe_configs_request request = {0};
-    health_request_values(metadata, &cli->arena, &request);
+    health_request_values(&chosen, &cli->arena, &request);
     const void *body = NULL;
     enum err e = client_call_once(
         cli, CLIENT_CALL(CLIENT_ANY, DESCRIBE_CONFIGS, CONFIGS_VERSION, &request), &body);
@@ -151,7 +226,7 @@ const struct slice *exposure_of_topics(struct cli *cli)
         health_basis_of(&(struct health_site){.facts = &facts}, &cli->arena);
     for (int32_t i = 0; i < metadata->topics_count; i++) {
         const struct wire_metadata_response_topics *t = &metadata->topics[i];
-        const RESULT *settings = slice_is_null(t->name) ? NULL : map_get(&described, t->name);
+        const RESULT *settings = slice_is_null(names[i]) ? NULL : map_get(&described, names[i]);
         struct health_topic topic = topic_of(t, settings, moves);
         struct health_exposure exposure = health_exposure_of(&basis, &topic);
         bool is_sure = topic.is_known && sees_nodes && knows_files(&facts, &basis, &topic) &&

@@ -4,7 +4,8 @@
 
 #include "cli/client/cluster.h"
 
-/* Returns a text for each topic of cli->metadata: the causes, "nothing", or "unknown" where a
+/* Puts all topics into cli->metadata, though not for cluster_find(), or the command ends.
+ * Returns a text for each: the causes, "nothing", or "unknown" where a
  * setting or a reassignment cannot be read. It leaves out the files of fenced brokers and
  * of controllers that are down. */
 const struct slice *exposure_of_topics(struct cli *cli);

@@ -8,7 +8,6 @@
 
 static void list(struct cli *cli)
 {
-    cluster_ask(cli, NULL, 0);
     const struct slice *exposures = exposure_of_topics(cli);
     for (int32_t i = 0; i < cli->metadata->topics_count; i++) {
         const struct wire_metadata_response_topics *t = &cli->metadata->topics[i];
