@@ -17,7 +17,7 @@ enum {
 struct txn_origin txn_origin_of(const struct broker *broker, const struct net_request *req)
 {
     return (struct txn_origin){
-        .connection = net_conn_number(req->conn),
+        .connection = broker_client_connection(broker, req),
         .retries = broker_client_has(broker, req->conn, HABIT_RETRIES_TXN_REQUESTS),
         .finishes_commits = broker_client_has(broker, req->conn, HABIT_FINISHES_COMMITS)};
 }

@@ -63,7 +63,7 @@ static enum err note_connection(const struct txn_commit *commit, struct replica 
     batch.first_sequence = -1;
     struct producer_request request = {
         .batch = &batch,
-        .origin = {.connection = net_conn_number(req->conn),
+        .origin = {.connection = broker_client_connection(commit->broker, req),
                    .retries =
                        broker_client_has(commit->broker, req->conn, HABIT_RETRIES_TXN_REQUESTS)},
         .leader = replica_as_leader(r, broker_clock_latest_ms(r->broker))};

@@ -17,6 +17,7 @@ static const struct {
     const char *name;
     const char *version;
     const char *client_id;
+    bool is_version_0; /* the ApiVersions request must be */
     unsigned habits;
 } LIBRARIES[] = {
     {.name = "*rdkafka*", .habits = LIBRDKAFKA},
@@ -32,6 +33,7 @@ static const struct {
     {.name = "sarama", .habits = HABIT_RETRIES_TXN_REQUESTS | READS_ANY_LOG},
     {.name = "kafka-python", .habits = HABIT_RETRIES_TXN_REQUESTS | HABIT_SORTS_ABORTED},
     {.client_id = "aiokafka-*", .habits = HABIT_RETRIES_TXN_REQUESTS | HABIT_SORTS_ABORTED},
+    {.is_version_0 = true, .habits = HABIT_MAY_POOL}, /* kafka-go */
 };
 
 static bool matches(const char *pattern, struct slice text)
@@ -44,12 +46,14 @@ static bool matches(const char *pattern, struct slice text)
     return fnmatch(pattern, start, 0) == 0;
 }
 
-unsigned client_habits(struct slice name, struct slice version, struct slice client_id)
+unsigned client_habits(struct slice name, struct slice version, struct slice client_id,
+                       int16_t api_version)
 {
     unsigned habits = 0;
     for (size_t i = 0; i < ARRAY_LEN(LIBRARIES); i++) {
         if (matches(LIBRARIES[i].name, name) && matches(LIBRARIES[i].version, version) &&
-            matches(LIBRARIES[i].client_id, client_id)) {
+            matches(LIBRARIES[i].client_id, client_id) &&
+            (!LIBRARIES[i].is_version_0 || api_version == 0)) {
             habits |= LIBRARIES[i].habits;
         }
     }

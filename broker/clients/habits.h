@@ -22,6 +22,8 @@ enum client_habit {
     HABIT_KEEPS_TIMESTAMPS = 1 << 4,
     /* It never aborts a transaction whose commit has no response yet. librdkafka 1.x does. */
     HABIT_FINISHES_COMMITS = 1 << 5,
+    /* It may send each request on any connection of a pool; see broker_client_connection(). */
+    HABIT_MAY_POOL = 1 << 6,
     /* Its consumer gives up its partitions if OffsetFetch gets NOT_COORDINATOR. */
     HABIT_DROPS_OFFSET_FETCH = 1 << 8,
     /* It sorts the aborted transactions of a Fetch response. KafkaJS does not. */
@@ -31,6 +33,7 @@ enum client_habit {
 };
 
 /* A set of enum client_habit. The name and version are those of KIP-511. Each may be null. */
-unsigned client_habits(struct slice name, struct slice version, struct slice client_id);
+unsigned client_habits(struct slice name, struct slice version, struct slice client_id,
+                       int16_t api_version);
 
 #endif

@@ -82,6 +82,14 @@ def flink_resumes_a_commit(cluster: Cluster, library: Library) -> None:
             app.expect("first", "second")
 
 
+def a_pool_causes_no_error(cluster: Cluster, library: Library) -> None:
+    with application(cluster, library, is_direct=True) as app:
+        for n in range(20):
+            app.do("begin", f"send {n}", f"offsets {n}", f"send {n}", "commit")
+        app.expect("first", *(str(n // 2) for n in range(40)))
+        app.expect_offset(19)
+
+
 @cache
 def newest_python() -> str:
     return str(python("")[0])
@@ -119,6 +127,7 @@ LIBRARIES: dict[str, tuple[Callable[[], Library], list[Scenario]]] = {
     "franz-go": (lambda: Library([*go("franz-go"), "transactions"], commits_offsets=False),
                  without(once.OF_KNOWN, once.late_offsets_do_not_replace_the_next_ones)),
     "sarama": (lambda: Library([*go("sarama"), "transactions"]), once.OF_KNOWN),
+    "kafka-go": (lambda: Library([*go("kafka-go"), "transactions"]), [a_pool_causes_no_error]),
     "kafkajs-plain": (kafkajs, KAFKAJS),
     "kafkajs-named": (lambda: replace(kafkajs(), software="kafkajs"), KAFKAJS),
     "kafka-python": (lambda: in_python("kafka-python"), once.OF_KNOWN),
@@ -159,6 +168,8 @@ def main(words: list[str]) -> None:
         for name, library in libraries.items():
             if overrides and library.software:
                 continue  # a second ApiVersions before the authentication is refused
+            if overrides and name == "kafka-go":
+                continue  # it repeats no request when a connection has ended
             ends += run_on(cluster, name, library, [
                 scenario for scenario in (WITH_SESSIONS if overrides else LIBRARIES[name][1])
                 if not words or any(word in scenario.__name__ for word in words)])

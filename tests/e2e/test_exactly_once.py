@@ -7,6 +7,7 @@ from typing import Any
 import exactly_once as once
 from batches import batch
 from lib import Cluster, Error, case, main, new_topic, wait_for
+from probes import errors
 from txn import read_to_end
 from wire import Connection
 
@@ -47,11 +48,11 @@ class Pipeliner:
                         ClientSoftwareVersion="2.0.2")
         return connection
 
-    def send(self, connection: Connection, sequence: int, value: bytes) -> int:
+    def send(self, connection: Connection, sequence: int, value: bytes, version: int = 7) -> int:
         records = batch([int(time.time() * 1000)], value=value, transactional=True, producer=(
             self.fields["ProducerId"], self.fields["ProducerEpoch"], sequence))
         response = connection.call(
-            "Produce", 7, TransactionalId=self.topic, Acks=-1, TimeoutMs=60000,
+            "Produce", version, TransactionalId=self.topic, Acks=-1, TimeoutMs=60000,
             TopicData=[{"Name": self.topic, "PartitionData": [{"Records": bytes(records)}]}])
         return int(response["Responses"][0]["PartitionResponses"][0]["ErrorCode"])
 
@@ -105,6 +106,45 @@ def kafkajs_is_not_refused_by_a_leader_that_returns(cluster: Cluster) -> None:
         assert producer.send(connection, 2, b"third") == Error.NONE
     producer.end(commits=True)
     assert read_to_end(cluster, producer.topic) == ["first", "second", "third"]
+
+
+def errors_on_an_older_connection(cluster: Cluster, greetings: list[dict[str, Any]],
+                                  produce_version: int, version: int) -> list[set[int]]:
+    """Of each kind of request in a transaction, after the same on a newer connection."""
+    producer = Pipeliner(cluster)
+    topic, fields = producer.topic, producer.fields
+    wait_for(lambda: not errors(once.call(cluster, "broker-1", "FindCoordinator", 3, Key=topic))
+             and not errors(once.call(cluster, cluster.leader_of(once.GROUPS, 0), "OffsetFetch", 7,
+                                      GroupId=topic)), 60, "the group's coordinator")
+    producer.begin()
+
+    def greeted(led: str) -> Connection:
+        connection = cluster.connect(cluster.port(cluster.leader_of(led, 0)))
+        for greeting in greetings:
+            connection.call("ApiVersions", 3 if greeting else 0, **greeting)
+        return connection
+
+    found, offsets = [], [{"Name": topic, "Partitions": [{"CommittedOffset": 1}]}]
+    for led, ask in (
+            (topic, lambda c: {producer.send(c, 0, b"once", produce_version)} - {Error.NONE}),
+            (once.TRANSACTIONS,
+             lambda c: errors(c.call("AddOffsetsToTxn", version, GroupId=topic, **fields))),
+            (once.GROUPS, lambda c: errors(
+                c.call("TxnOffsetCommit", version, GroupId=topic, Topics=offsets, **fields)))):
+        with greeted(led) as older, greeted(led) as newer:
+            wait_for(lambda: not ask(newer), 60, "the request on the newer connection")
+            found.append(ask(older))
+    producer.end(commits=True)
+    return found
+
+
+@case
+def only_kafka_go_may_use_any_connection_of_a_pool(cluster: Cluster) -> None:
+    refused = [{Error.NOT_LEADER_OR_FOLLOWER}, *[{Error.COORDINATOR_NOT_AVAILABLE}] * 2]
+    java = {"ClientSoftwareName": "apache-kafka-java", "ClientSoftwareVersion": "3.9.1"}
+    assert errors_on_an_older_connection(cluster, [{}], 8, 3) == [set()] * 3
+    assert errors_on_an_older_connection(cluster, [{}], 7, 0) == refused, "aiokafka"
+    assert errors_on_an_older_connection(cluster, [{}, java], 9, 3) == refused, "Java with SASL"
 
 
 def add(name: str, library: once.Library, scenario: once.Scenario) -> None:

@@ -1,8 +1,9 @@
-// kafka-go in the soak. It has neither an idempotent producer nor transactions.
+// kafka-go in the soak. Its Writer is neither idempotent nor transactional.
 package main
 
 import (
 	"context"
+	"os"
 	"time"
 
 	"github.com/segmentio/kafka-go"
@@ -24,5 +25,7 @@ func member(ctx context.Context, servers []string, group string, read func([]byt
 
 func main() {
 	soak(soakLibrary{member: member})
-	check(false, "usage: soak SERVERS NAME all|group")
+	check(len(os.Args) == 4 && os.Args[1] == "transactions",
+		"usage: soak SERVERS NAME all|group, or transactions SERVERS ID")
+	drive(newDriven(os.Args[2], os.Args[3]))
 }

@@ -4,7 +4,7 @@
 
 static unsigned habits(const char *name, const char *version, const char *client_id)
 {
-    return client_habits(slice_str(name), slice_str(version), slice_str(client_id));
+    return client_habits(slice_str(name), slice_str(version), slice_str(client_id), 3);
 }
 
 START_TEST(an_unknown_client_has_no_habit)
