@@ -30,7 +30,8 @@ static const struct {
     {.version = "*librdkafka-v[2-9].*", .habits = LIBRDKAFKA_2}, /* Karafka */
     {.name = "apache-kafka-java", .habits = HABIT_RETRIES_TXN_REQUESTS | READS_ANY_LOG},
     {.name = "kgo", .habits = HABIT_RETRIES_TXN_REQUESTS | READS_ANY_LOG}, /* franz-go */
-    {.name = "sarama", .habits = HABIT_RETRIES_TXN_REQUESTS | READS_ANY_LOG},
+    {.name = "sarama",
+     .habits = HABIT_RETRIES_TXN_REQUESTS | HABIT_REORDERS_RETRIES | READS_ANY_LOG},
     {.name = "kafka-python", .habits = HABIT_RETRIES_TXN_REQUESTS | HABIT_SORTS_ABORTED},
     {.client_id = "aiokafka-*", .habits = HABIT_RETRIES_TXN_REQUESTS | HABIT_SORTS_ABORTED},
     {.is_version_0 = true, .habits = HABIT_MAY_POOL}, /* kafka-go */

@@ -24,6 +24,8 @@ enum client_habit {
     HABIT_FINISHES_COMMITS = 1 << 5,
     /* It may send each request on any connection of a pool; see broker_client_connection(). */
     HABIT_MAY_POOL = 1 << 6,
+    /* After a retriable error it may send its batches in another order, and then fails them. */
+    HABIT_REORDERS_RETRIES = 1 << 7,
     /* Its consumer gives up its partitions if OffsetFetch gets NOT_COORDINATOR. */
     HABIT_DROPS_OFFSET_FETCH = 1 << 8,
     /* It sorts the aborted transactions of a Fetch response. KafkaJS does not. */

@@ -10,7 +10,7 @@
 struct producer_origin {
     uint64_t connection;    /* its number; 0: the request is not of transaction protocol 1 */
     bool retries;           /* the client repeats the request after a retriable error */
-    bool may_rebuild;       /* its retry may put the records into other batches and partitions */
+    bool may_rebuild;       /* its retry may have other batches, or another order, and lose some */
     bool needs_predecessor; /* the batch was sent behind another one, which may not be stored */
     bool raises_epoch;      /* HABIT_RAISES_EPOCH */
     bool keeps_timestamps;  /* HABIT_KEEPS_TIMESTAMPS, and the topic has no LogAppendTime */

@@ -120,9 +120,11 @@ def a_forgotten_producer_begins_anywhere(cluster: Cluster) -> None:
 
 
 @case
-def a_forgotten_kafkajs_producer_is_not_refused(cluster: Cluster) -> None:
-    """Its retry spreads the records over the partitions anew, and so loses some."""
-    for software, version, error in (None, 7, Error.NONE), (None, 8, RETRY), ("sarama", 7, RETRY):
+def a_forgotten_producer_of_kafkajs_or_sarama_is_not_refused(cluster: Cluster) -> None:
+    """A retry loses records: KafkaJS spreads them over the partitions anew, and Sarama reorders
+    its batches."""
+    for software, version, error in ((None, 7, Error.NONE), (None, 8, RETRY), ("kgo", 7, RETRY),
+                                     ("sarama", 7, Error.NONE), ("sarama", 8, Error.NONE)):
         writer = Writer(cluster, software)
         writer.make_leader()
         assert writer.send(5, version=version) == error, (software, version)
