@@ -10,6 +10,7 @@ the operations that no fault came near, of producers that have never had an erro
 operation.
 """
 import re
+from collections import defaultdict
 from collections.abc import Iterable
 
 from nemesis.fault import Fault
@@ -17,7 +18,9 @@ from nemesis.fault import Fault
 OPERATION = re.compile(r":process (\d+),? :type :(\w+),? :f :(?:send|poll|txn)\b.* :time (\d+)")
 ERROR = re.compile(r':error (\[:[\w-]+|"[^":]*(?:: [\w.]+)?)')
 FATAL = re.compile(r":fatal \[:(out-of-order-sequence-number|invalid-txn-state) ")
-UNANSWERED = re.compile(r":fatal \[:out-of-order.* last (partition )?error _(TRANSPORT|TIMED_OUT) ")
+UNANSWERED = re.compile(r':fatal \[:out-of-order\S+ "librdkafka (\d+)\.(\d+).*'
+                        r" last (partition )?error _(TRANSPORT|TIMED_OUT) ")
+SURVIVES_GAPS = (2, 3)  # from this version of librdkafka on
 ON_PURPOSE = "given up on purpose"
 SENT_KEY = re.compile(r"\[:send (\d+) ")
 # As librdkafka and the Java client name them.
@@ -37,13 +40,21 @@ def is_forbidden(error: str, flags: list[str], had_faults: bool) -> bool:
     return bool(OUT_OF_ORDER.search(error) or INVALID_STATE.search(error))
 
 
-def find(lines: Iterable[str], faults: list[Fault], flags: list[str],
-         forgetful_s: float) -> tuple[int, list[str]]:
+def is_own_gap(line: str, gaps: set[str]) -> bool:
+    """gaps: the keys whose last record of this producer has timed out under a fault."""
+    found = UNANSWERED.search(line)
+    return found is not None and (int(found[1]), int(found[2])) < SURVIVES_GAPS and \
+        not gaps.isdisjoint(SENT_KEY.findall(line))
+
+
+def find(lines: Iterable[str], faults: list[Fault], flags: list[str], forgetful_s: float,
+         threads: int) -> tuple[int, list[str]]:
     """How many operations were checked, and the forbidden errors. flags: of the clients.
-    forgetful_s: from when on the cluster may have lost or forgotten what a producer wrote."""
+    forgetful_s: from when on the cluster may have lost or forgotten what a producer wrote.
+    threads: of all clients; a producer that survives its process goes on so many numbers later."""
     invoked_s: dict[str, float] = {}
     troubled: set[str] = set()
-    timed_out: set[str] = set()  # keys
+    gaps: defaultdict[int, set[str]] = defaultdict(set)  # by process
     checked, wrong = 0, []
     for line in lines:
         if not (found := OPERATION.search(line)):
@@ -56,17 +67,21 @@ def find(lines: Iterable[str], faults: list[Fault], flags: list[str],
         if time_s - invoked_s[process] >= SLOW_S:
             troubled.add(process)
         earlier = [fault for fault in faults if fault.from_s <= time_s]
-        is_calm = process not in troubled and \
-            all(fault.to_s + AFTERMATH_S < invoked_s[process] for fault in earlier)
+        met_fault = any(invoked_s[process] <= fault.to_s + AFTERMATH_S for fault in earlier)
+        is_calm = process not in troubled and not met_fault
         is_remembered = time_s < forgetful_s and "--patient" not in flags
         checked += is_calm or is_remembered
+        own_gaps = gaps[int(process)]
         if error and error[1] == "[:msg-timed-out":
-            timed_out.update(SENT_KEY.findall(line))
-        is_own_gap = UNANSWERED.search(line) and timed_out.intersection(SENT_KEY.findall(line))
+            own_gaps.update(SENT_KEY.findall(line) if met_fault else ())
+            if found[2] == "info" and ":fatal" not in line:
+                gaps[int(process) + threads] = own_gaps
+        elif found[2] == "ok":
+            own_gaps.difference_update(SENT_KEY.findall(line))
         if is_calm and error and is_forbidden(error[1], flags, bool(earlier)):
             name = error[1].lstrip('[:"')
             wrong.append(f"process {process} got {name} at {time_s:.1f} s")
-        elif is_remembered and not is_own_gap and (fatal := FATAL.search(line)):
+        elif is_remembered and (fatal := FATAL.search(line)) and not is_own_gap(line, own_gaps):
             wrong.append(f"process {process} got {fatal[1]} at {time_s:.1f} s, which was fatal")
         if error:
             troubled.add(process)

@@ -488,7 +488,8 @@ class Trial:
         judge.check_damage(self.verdict, history, nemesis.past, self.driver.nodes)
         if all(map(self.driver.is_craft, self.driver.nodes)):
             judge.check_refusals(self.verdict, history, nemesis.past, options.load.flags,
-                                 self.forgetful_since_s(nemesis.past))
+                                 self.forgetful_since_s(nemesis.past),
+                                 options.load.machines * options.load.concurrency)
         met = self.discount_unmet(nemesis, history)
         self.check_faults(nemesis, watcher)
         judge.check_floors(self.verdict, options.floors.given(nemesis.struck()), Floors(

@@ -306,10 +306,10 @@ def check_damage(verdict: Verdict, history: str, faults: list[Fault], nodes: lis
 
 
 def check_refusals(verdict: Verdict, history: str, faults: list[Fault], flags: list[str],
-                   forgetful_s: float) -> None:
+                   forgetful_s: float, threads: int) -> None:
     """The arguments are those of refusals.find()."""
     with open(history, encoding="utf-8") as file:
-        checked, wrong = refusals.find(file, faults, flags, forgetful_s)
+        checked, wrong = refusals.find(file, faults, flags, forgetful_s, threads)
     if checked or wrong:
         verdict.add("refusals", INVALID if wrong else VALID, "; ".join(wrong[:10]) or
                     f"no forbidden error in {checked} operations")

@@ -116,8 +116,9 @@ void error_put(struct buf *out, rd_kafka_resp_err_t err, const char *text)
 
 bool error_put_fatal(struct buf *out, rd_kafka_t *client)
 {
-    char why[256];
-    rd_kafka_resp_err_t err = rd_kafka_fatal_error(client, why, sizeof why);
+    char why[320];
+    size_t len = (size_t)snprintf(why, sizeof why, "librdkafka %.40s: ", rd_kafka_version_str());
+    rd_kafka_resp_err_t err = rd_kafka_fatal_error(client, why + len, sizeof why - len);
     if (err != ERR(NO_ERROR)) {
         put_field(out, "fatal", err, why);
     }

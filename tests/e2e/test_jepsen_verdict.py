@@ -258,7 +258,7 @@ def a_fatal_error_is_found_where_no_exception_can_apply() -> None:
                                     ("invoke", ":time 20000000000"),
                                     ("fail", f":error {error}, :time 20000000000"))]
         faults = [Fault("kill", "", {}, 1, fault_to_s)] if fault_to_s else []
-        return bool(refusals.find(lines, faults, flags.split(), 0)[1])
+        return bool(refusals.find(lines, faults, flags.split(), 0, 5)[1])
     state, fenced = '[:invalid-txn-state ""]', '[:fenced ""]'
     order = '"java.util.concurrent.ExecutionException: org.apache.OutOfOrderSequenceException: no"'
     assert is_found(state) and is_found(fenced) and is_found(order)
@@ -278,7 +278,7 @@ def no_fault_excuses_a_fatal_sequence_or_state_until_something_may_be_forgotten(
                  for kind, rest in (("invoke", ":time 0"),
                                     ("fail", f':fatal [:{error} ""], :time 20000000000'))]
         return bool(refusals.find(lines, [Fault("kill", "", {}, 1, 30)], flags.split(),
-                                  forgetful_s)[1])
+                                  forgetful_s, 5)[1])
     for error in "out-of-order-sequence-number", "invalid-txn-state":
         assert is_found(error) and not is_found(error, 20)
         assert not is_found(error, flags="--patient")
@@ -287,15 +287,24 @@ def no_fault_excuses_a_fatal_sequence_or_state_until_something_may_be_forgotten(
 
 @case
 def a_gap_is_excused_only_behind_an_unanswered_record_that_has_timed_out() -> None:
-    def is_found(key: int, last_error: str) -> bool:
-        fatal = f':fatal [:out-of-order-sequence-number ", last partition error {last_error} ("]'
-        lines = [f"{{:process {process} :type :{kind} :f :send :value [[:send {to} 1]] {rest} "
+    timed_out = (1, 0, "info", ':error [:msg-timed-out ""]')
+
+    def is_found(*before: tuple[int, int, str, str], last_error: str = "_TRANSPORT",
+                 version: str = "2.2.0", fault_from_s: int = 1) -> bool:
+        """Process 6 has the producer of process 1, and dies of key 0."""
+        fatal = f':fatal [:out-of-order-sequence-number "librdkafka {version}: ' \
+            f', last partition error {last_error} ("]'
+        lines = [f"{{:process {process} :type :{kind} :f :send :value [[:send {key} 1]] {rest} "
                  ":time 2000000000}"
-                 for process, to, error in ((1, key, ':error [:msg-timed-out ""]'), (6, 0, fatal))
-                 for kind, rest in (("invoke", ""), ("info", error))]
-        return bool(refusals.find(lines, [Fault("kill", "", {}, 1, 30)], [], 30)[1])
-    assert not is_found(0, "_TRANSPORT")
-    assert is_found(1, "_TRANSPORT") and is_found(0, "NOT_ENOUGH_REPLICAS")
+                 for process, key, end, error in (*before, (6, 0, "info", fatal))
+                 for kind, rest in (("invoke", ""), (end, error))]
+        return bool(refusals.find(lines, [Fault("kill", "", {}, fault_from_s, 30)], [], 30, 5)[1])
+    assert not is_found(timed_out) and not is_found(timed_out, (6, 1, "ok", ""))
+    assert is_found(timed_out, (6, 0, "ok", ""))
+    assert is_found((1, 1, *timed_out[2:])) and is_found((2, *timed_out[1:]))
+    assert is_found(timed_out, last_error="NOT_ENOUGH_REPLICAS")
+    assert is_found(timed_out, version="2.3.0") and is_found(timed_out, version="2.10.1")
+    assert is_found(timed_out, fault_from_s=3)
 
 
 @case
