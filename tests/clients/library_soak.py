@@ -124,8 +124,8 @@ class Site:
             self.cluster.start(broker)
             self.cluster.wait_until_whole(120)
 
-    def broker_logs(self) -> str:
-        return "" if self.is_kafka else "".join(map(self.cluster.log_text, self.cluster.brokers))
+    def broker_logs(self) -> list[str]:
+        return [] if self.is_kafka else list(map(self.cluster.log_text, self.cluster.brokers))
 
 
 class Feed:

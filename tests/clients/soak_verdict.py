@@ -177,16 +177,16 @@ def time_of(stamp: str) -> float:
     return datetime.fromisoformat(stamp + "+00:00").timestamp()
 
 
-def events_of(group: str, broker_logs: str) -> list[Event]:
-    """Without the LeaveGroup requests that a coordinator has taken when it was already replaced:
-    it then truncates the group's partition."""
+def events_of(group: str, broker_log: str) -> list[Event]:
+    """Of one broker, without the LeaveGroup requests that it has taken when it was already
+    replaced: it then truncates the group's partition."""
     code = functools.reduce(lambda code, letter: (31 * code + ord(letter)) % 2**32, group, 0)
     partition = min(code, 2**32 - code) % COORDINATOR_PARTITIONS
     cuts = [time_of(when) for when in re.findall(
-        rf"^(\S+)Z .* log truncated partition=__consumer_offsets-{partition} ", broker_logs,
+        rf"^(\S+)Z .* log truncated partition=__consumer_offsets-{partition} ", broker_log,
         re.MULTILINE)]
     events = sorted(Event(time_of(when), name, rest) for when, name, rest in re.findall(
-        rf"^(\S+)Z +\w+ +group: ([a-z ]+) group={re.escape(group)} (.*)", broker_logs,
+        rf"^(\S+)Z +\w+ +group: ([a-z ]+) group={re.escape(group)} (.*)", broker_log,
         re.MULTILINE))
     return [event for event in events if event.name != "member leaves"
             or not any(0 < cut - event.time < REPLACED_S for cut in cuts)]
@@ -218,10 +218,11 @@ def seconds_outside(excused: list[Period], since: float, until: float) -> float:
     return seconds + max(until - since, 0)
 
 
-def judge_stalls(verdict: Verdict, app: Application, log: Log, broker_logs: str) -> None:
+def judge_stalls(verdict: Verdict, app: Application, log: Log, broker_logs: list[str]) -> None:
     """A stall is the time by which the group reads a record later than the reference. A library
     finds added partitions when it likes, so they do not count."""
-    excused = last_sessions(app, events_of(app.group, broker_logs))
+    events = sorted(event for one in broker_logs for event in events_of(app.group, one))
+    excused = last_sessions(app, events)
     worst = ""
     for value, since in itertools.chain(*(log.feed[p] for p in range(FIRST_PARTITIONS))):
         until = app.first_read.get(value, 0)
@@ -234,7 +235,7 @@ def judge_stalls(verdict: Verdict, app: Application, log: Log, broker_logs: str)
         verdict.faults.append(f"{app.group}: stalled for {verdict.brokers_stall_s:.0f} s, {worst}")
 
 
-def judge(app: Application, late: Application, log: Log, broker_logs: str) -> Verdict:
+def judge(app: Application, late: Application, log: Log, broker_logs: list[str]) -> Verdict:
     verdict = Verdict(app.library, len(app.sent_before_end))
     judge_group(verdict, app, log)
     judge_group(verdict, late, log)

@@ -14,15 +14,17 @@ from soak_verdict import Application, Log, Verdict, judge_stalls  # noqa: E402
 JOINS = (0, "member joins", 'member=a reason=""')
 
 
-def stall(library: str, until: int, *events: tuple[int, str, str], close: int = 0) -> float:
-    """The brokers' part of the delay of a record that the reference has read at second 10."""
+def stall(library: str, until: int, *events: tuple[int, str, str], close: int = 0,
+          elsewhere: tuple[tuple[int, str, str], ...] = ()) -> float:
+    """The brokers' part of the delay of a record that the reference has read at second 10.
+    elsewhere: the events of a second broker."""
     log, verdict = Log(), Verdict(library)
     log.feed[0].append(("late", 10))
     app = SimpleNamespace(library=library, group="g", closes=[close], first_read={"late": until})
-    judge_stalls(verdict, cast(Application, app), log, "\n".join(
+    judge_stalls(verdict, cast(Application, app), log, ["\n".join(
         time.strftime("%FT%T.000Z INFO  ", time.gmtime(second))
         + (f"group: {name} group=g {rest}" if name else rest)
-        for second, name, rest in events))
+        for second, name, rest in of_broker) for of_broker in (events, elsewhere)])
     assert bool(verdict.faults) == (verdict.brokers_stall_s > 20)
     return verdict.brokers_stall_s
 
@@ -51,6 +53,13 @@ def a_replaced_coordinator_is_none() -> None:
         cut = f"replica: log truncated partition=__consumer_offsets-{partition} from=2 to=1"
         assert stall("java-4.4", 83, JOINS, (9, "member leaves", JOINS[2]), (second, "", cut),
                      (80, "member expired", "member=a")) == seconds
+
+
+@case
+def a_truncation_by_another_broker_excuses_nothing() -> None:
+    cut = "replica: log truncated partition=__consumer_offsets-1 from=2 to=1"
+    assert stall("java-4.4", 83, JOINS, (9, "member leaves", JOINS[2]),
+                 (80, "member expired", "member=a"), elsewhere=((10, "", cut),)) == 73
 
 
 if __name__ == "__main__":
