@@ -1,6 +1,7 @@
 /* A producer like librdkafka's default one: no idempotence, a request for each batch, and no limit
  * on those in flight. What a leader has appended but not acknowledged, a failover stores twice.
  * And one like Java's, which keeps a window of requests in flight. */
+#include "proto/kafka/batch.h"
 #include "store/store.h"
 #include "tests/lib/batches.h"
 #include "tests/lib/house.h"
@@ -12,12 +13,15 @@ enum {
     IN_FLIGHT_MAX = 8, /* of any client */
     CALL_MS = 60000,
     REFILL_US = 300,
+    TXN_2_PRODUCE_VERSION = 12,
 };
 
 static struct house w;
 static struct {
     int64_t sent;
     int64_t acknowledged;
+    int16_t txn_version; /* of Produce; 0: it has no transaction */
+    int32_t sequence;
     /* Of the last produce_for(), in requests: */
     int64_t open_max;
     int64_t open_sum;
@@ -34,7 +38,7 @@ static int64_t appended(void)
     int64_t records = 0;
     struct broker_server_partition p;
     for (size_t at = 0; broker_server_partition_next(broker(1)->broker, &at, &p);) {
-        records += p.log == NULL ? 0 : store_log_end_offset(p.log);
+        records += p.log == NULL || strcmp(p.topic, "t") != 0 ? 0 : store_log_end_offset(p.log);
     }
     return records;
 }
@@ -48,18 +52,37 @@ static void on_produced(void *arg, enum err e, const void *body, struct net_resp
         e == ERR_NONE && response->responses[0].partition_responses[0].error_code == 0;
 }
 
+/* Of the cluster's first producer, in its first epoch. */
+static void put_txn_batch(struct buf *bytes)
+{
+    struct wire_builder builder;
+    struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS,
+                                           .attributes = WIRE_BATCH_TRANSACTIONAL};
+    options.producer_id = 0;
+    options.producer_epoch = 0;
+    options.base_sequence = t.sequence++;
+    wire_builder_init(&builder, &options, bytes);
+    wire_builder_add(&builder, &(struct wire_record){.timestamp = net_wall_ms(w.client_loop)});
+    wire_builder_finish(&builder);
+}
+
 static void send_to(int32_t partition)
 {
     struct buf bytes = {0};
-    batch_put(&bytes, &(struct batch_spec){0, 1, -1, 1767225600000, 20});
+    if (t.txn_version > 0) {
+        put_txn_batch(&bytes);
+    } else {
+        batch_put(&bytes, &(struct batch_spec){0, 1, -1, 1767225600000, 20});
+    }
     struct wire_produce_request_topic_data_partition_data data = {partition, buf_slice(&bytes)};
     struct wire_produce_request_topic_data topic = {
         .name = slice_str("t"), .partition_data = &data, .partition_data_count = 1};
     struct wire_produce_request request = {
         .acks = -1, .timeout_ms = CALL_MS, .topic_data = &topic, .topic_data_count = 1};
+    request.transactional_id = t.txn_version > 0 ? slice_str("id") : SLICE_NULL;
     sim_host_enter(w.client_host);
     net_call(w.client, &(struct net_call_args){.api = WIRE_API_PRODUCE,
-                                               .version = 9,
+                                               .version = t.txn_version > 0 ? t.txn_version : 9,
                                                .request = &request,
                                                .timeout_ms = CALL_MS,
                                                .done = on_produced});
@@ -219,6 +242,69 @@ START_TEST(a_held_request_does_not_outwait_its_connection)
 }
 END_TEST
 
+static enum err init_producer(void)
+{
+    return house_call(&w, WIRE_API_INIT_PRODUCER_ID, 1,
+                      &(struct wire_init_producer_id_request){.transactional_id = slice_str("id"),
+                                                              .transaction_timeout_ms = CALL_MS,
+                                                              .producer_id = -1,
+                                                              .producer_epoch = -1});
+}
+
+/* Broker 1 coordinates it. In protocol 2 the first batch adds its partition. */
+static void begin_transaction(int16_t produce_version)
+{
+    struct wire_create_topics_request_topics_assignments assignment = {0, (int32_t[]){1, 2, 3},
+                                                                       BROKERS};
+    house_create(
+        &w, &(struct wire_create_topics_request_topics){.name = slice_str("__transaction_state"),
+                                                        .num_partitions = -1,
+                                                        .replication_factor = -1,
+                                                        .assignments = &assignment,
+                                                        .assignments_count = 1});
+    for (int tries = 0; init_producer() != ERR_NONE; tries++) {
+        ck_assert_int_lt(tries, 10);
+        house_run_for(&w, HOUSE_SECOND_US);
+    }
+    struct wire_add_partitions_to_txn_request_v3_and_below_topics topic = {slice_str("t"),
+                                                                           (int32_t[]){0}, 1};
+    struct wire_add_partitions_to_txn_request add = {.v3_and_below_transactional_id =
+                                                         slice_str("id"),
+                                                     .v3_and_below_topics = &topic,
+                                                     .v3_and_below_topics_count = 1};
+    if (produce_version < TXN_2_PRODUCE_VERSION) {
+        (void)house_call(&w, WIRE_API_ADD_PARTITIONS_TO_TXN, 3, &add);
+    }
+    t.txn_version = produce_version;
+}
+
+/* Its producer may have aborted by then, and begun the next transaction. */
+START_TEST(a_held_transactional_request_ends_with_its_connection)
+{
+    enum { HELD = 3 };
+    start(ALL, 20);
+    begin_transaction(_i == 0 ? 9 : TXN_2_PRODUCE_VERSION);
+    saturate_for(1000, 5);
+    HOUSE_UNTIL(&w, 30, t.acknowledged == t.sent);
+    int64_t before = appended();
+    for (int i = 0; i < HELD; i++) {
+        send_to(0);
+    }
+    house_run_for(&w, 5000);
+    ck_assert_msg(appended() == before, "they are not held");
+    reconnect();
+    house_run_for(&w, HOUSE_SECOND_US);
+    ck_assert_int_eq(appended(), before);
+    /* The transaction is still open, and expects the first of them. */
+    t.sent -= HELD;
+    t.sequence -= HELD;
+    send_to(0);
+    HOUSE_UNTIL(&w, 30, t.acknowledged == t.sent);
+    ck_assert_int_eq(appended(), before + 1);
+    end();
+}
+END_TEST
+
 /* Without a session the leader ends no poll early, and Apache Kafka never does. */
 START_TEST(a_synced_partition_does_not_wait_for_the_poll_of_idle_ones)
 {
@@ -241,6 +327,7 @@ int main(void)
     tcase_add_test(tc, nor_in_the_first_round_trip_of_a_connection);
     tcase_add_test(tc, the_window_of_a_saturated_producer_shares_a_sync);
     tcase_add_test(tc, a_held_request_does_not_outwait_its_connection);
+    tcase_add_loop_test(tc, a_held_transactional_request_ends_with_its_connection, 0, 2);
     tcase_add_test(tc, a_synced_partition_does_not_wait_for_the_poll_of_idle_ones);
     return unit_run(suite_create("pipeline"), tc);
 }
