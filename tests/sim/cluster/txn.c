@@ -245,7 +245,8 @@ static bool may_have_lost_beginning(const struct txn_client *t, int32_t partitio
                 sim_client_topic_committed(t->worker.client, t->topic);
             return topic != NULL &&
                    metadata_partition(topic, partition)->leader_epoch > t->writes[i].leader_epoch &&
-                   sim_ledger_may_be_forgotten(txn_world(t)->ledger, t->writes[i].record.value);
+                   sim_ledger_is_deleted_or_expired(txn_world(t)->ledger,
+                                                    t->writes[i].record.value);
         }
     }
     return false;

@@ -175,8 +175,9 @@ bool sim_check_may_lack_predecessor(struct sim_machine *m, const struct check_pa
 bool sim_check_knows_by_old_batch(const struct sim_machine *m, const struct check_partition *p,
                                   int64_t producer_id);
 
-/* When it last got a new leader epoch; 0: it has its first one. */
-int64_t sim_check_new_epoch_us(const struct check_partition *p);
+/* X-FORGOTTEN-PRODUCER: has a replica led since then that was copied or rebuilt without the batch
+ * at that offset? */
+bool sim_check_may_have_forgotten(const struct check_partition *p, int64_t offset, int64_t sent_us);
 
 /* The client whose code runs stamps a record for it. Returns its clock. */
 uint32_t sim_check_note_writer(const struct sim_world *world, struct check_partition *p);

@@ -526,11 +526,6 @@ void check_note_reports(struct sim_checks *checks, const struct sim_machine *m)
     }
 }
 
-int64_t sim_check_new_epoch_us(const struct check_partition *p)
-{
-    return p->new_epoch_us;
-}
-
 void sim_check_note_forced(struct sim_checks *checks, struct uuid topic_id, int32_t index)
 {
     check_partition_find(checks, topic_id, index)->may_be_forced = true;

@@ -158,19 +158,39 @@ void sim_ledger_retried(struct sim_ledger *ledger, int64_t value)
     ledger->values[value].retried = true;
 }
 
-/* Was the value deleted by then, or its producer idle for long enough if it wrote nothing after it?
- * The leader that has stored a batch remembers it after its deletion. */
+static int64_t lowest_offset(const struct value *v)
+{
+    return v->offset >= 0 ? v->offset : v->not_before;
+}
+
+static bool is_deleted_by(const struct sim_ledger *ledger, const struct value *v, int64_t by_us)
+{
+    int64_t deleted_us = sim_check_deleted_us(ledger->logs[v->log].partition, lowest_offset(v));
+    return deleted_us != INT64_MAX && deleted_us <= by_us;
+}
+
+/* Was its producer idle for long enough by then, if it wrote nothing after it? */
+static bool is_expired_by(const struct sim_ledger *ledger, const struct value *v, int64_t by_us)
+{
+    struct sim_interval idle = sim_check_idle_since(ledger->logs[v->log].partition, v->sent_us);
+    idle.stampers = v->clock;
+    idle.to_us = by_us;
+    return sim_readings_in(ledger->world, idle).age_ms >= ledger->world->producer_expiration_ms;
+}
+
 static bool may_be_forgotten_by(const struct sim_ledger *ledger, const struct value *v,
                                 int64_t by_us)
 {
     const struct check_partition *p = ledger->logs[v->log].partition;
-    int64_t deleted_us = sim_check_deleted_us(p, v->offset >= 0 ? v->offset : v->not_before);
-    struct sim_interval idle = sim_check_idle_since(p, v->sent_us);
-    idle.stampers = v->clock;
-    idle.to_us = by_us;
-    return (deleted_us != INT64_MAX && deleted_us <= by_us &&
-            sim_check_new_epoch_us(p) >= v->sent_us) ||
-           sim_readings_in(ledger->world, idle).age_ms >= ledger->world->producer_expiration_ms;
+    return (is_deleted_by(ledger, v, by_us) &&
+            sim_check_may_have_forgotten(p, lowest_offset(v), v->sent_us)) ||
+           is_expired_by(ledger, v, by_us);
+}
+
+bool sim_ledger_is_deleted_or_expired(const struct sim_ledger *ledger, int64_t value)
+{
+    const struct value *v = &ledger->values[value];
+    return is_deleted_by(ledger, v, INT64_MAX) || is_expired_by(ledger, v, INT64_MAX);
 }
 
 bool sim_ledger_may_be_forgotten(const struct sim_ledger *ledger, int64_t value)

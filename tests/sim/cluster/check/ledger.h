@@ -85,8 +85,11 @@ int64_t sim_ledger_value_at(const struct sim_ledger *ledger, int log, int64_t of
                             enum sim_fate *fate);
 
 /* X-FORGOTTEN-PRODUCER: may the partition have forgotten the value's batch, as it is deleted and
- * the leader epoch has changed, or as its producer has expired since? */
+ * a leader has been rebuilt without it, or as its producer has expired since? */
 bool sim_ledger_may_be_forgotten(const struct sim_ledger *ledger, int64_t value);
+
+/* The same, whatever has become of the leaders. */
+bool sim_ledger_is_deleted_or_expired(const struct sim_ledger *ledger, int64_t value);
 
 void sim_ledger_read(struct sim_ledger *ledger, int log, const struct wire_record *record);
 

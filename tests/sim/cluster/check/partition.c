@@ -189,8 +189,42 @@ static void check_ends(struct reading *r)
     r->replica->life = r->m->life;
 }
 
+/* X-FORGOTTEN-PRODUCER: a replica knows every batch that it has appended or read since its log was
+ * last opened, truncated or begun anew. */
+static void note_rebuild(const struct sim_machine *m, struct check_partition *p)
+{
+    struct check_replica *replica = &p->replicas[m->index];
+    struct broker_server_partition view;
+    if (!broker_server_partition_find(m->broker, p->topic_id, p->index, &view) ||
+        view.log == NULL) {
+        replica->open_life = 0;
+        return;
+    }
+    int64_t start = store_log_start_offset(view.log);
+    int64_t end = store_log_end_offset(view.log);
+    if (replica->open_life != m->life || end < replica->open_end || start > replica->open_end) {
+        replica->rebuilt_from = start;
+    }
+    replica->open_life = m->life;
+    replica->open_end = end;
+    if (view.state->role == PARTITION_ROLE_LEADER) {
+        p->forgotten_below = max_i64(p->forgotten_below, replica->rebuilt_from);
+    }
+}
+
+/* A loss may have changed the offset. */
+bool sim_check_may_have_forgotten(const struct check_partition *p, int64_t offset, int64_t sent_us)
+{
+    return p->new_epoch_us >= sent_us && (offset < p->forgotten_below || p->standing != CHECK_KEPT);
+}
+
 void check_partition_event(struct sim_checks *checks, struct sim_machine *m)
 {
+    for (int i = 0; i < checks->partition_count; i++) {
+        if (checks->partitions[i]->deleted_to > 0) {
+            note_rebuild(m, checks->partitions[i]);
+        }
+    }
     LIST_EACH(at, &checks->watched)
     {
         struct check_partition *p = LIST_ENTRY(at, struct check_partition, watched_link);

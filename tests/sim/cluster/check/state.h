@@ -107,6 +107,9 @@ struct check_replica {
     int64_t kept_batches;               /* of the partition's `log`: see altered.c */
     int64_t followed_us;                /* when it was last seen not to lead */
     struct check_report report;
+    uint32_t open_life;   /* of the process that had it open after the last event; 0: none */
+    int64_t open_end;     /* its log end then */
+    int64_t rebuilt_from; /* its log start when it was last opened, truncated or copied anew */
 };
 
 /* Records below the offset may be gone since then. */
@@ -141,6 +144,7 @@ struct check_partition {
     const struct sim_machine *last_leader; /* NULL: it never had one */
     int64_t leaderless_us;                 /* when it last lost its leader */
     int64_t new_epoch_us;                  /* when it last got a new leader epoch */
+    int64_t forgotten_below;               /* the highest `rebuilt_from` of any leader */
     bool is_leaderless;
     bool may_be_forced;         /* an operator has asked for an unclean election */
     bool may_have_lost;         /* in an election, so that `log` may be too long */
