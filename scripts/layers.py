@@ -100,7 +100,7 @@ PUBLIC = {
                  "log/placeholders.h fs/progress.h fs/fs_memory.h log/resume.h log/served.h "
                  "log/trash.h log/unopened.h dir/checkpoint_merge.h dir/epochs.h "
                  "journal/journal_checkpoint.h log/bulk_sync.h fs/writeback.h fs/unwritten.h "
-                 "cleaning/empty_batches.h dir/synced_logs.h",
+                 "cleaning/empty_batches.h dir/synced_logs.h fs/shrink.h",
     "lib/store/fs": ["cause.h", "deferred.h", "disk_reserve.h", "files.h", "files_private.h",
                      "fs.h", "fs_memory.h", "progress.h", "shrink.h", "unwritten.h", "writeback.h"],
     "lib/store/dir": ["checkpoint.h", "checkpoint_merge.h", "dir.h", "epochs.h", "meta.h",
@@ -148,7 +148,7 @@ PUBLIC = {
     "migrate/protocol": "agreement.h member.h",
     "migrate/rolling": ["bridge.h", "progress.h", "registration.h", "claim.h"],
     "tests/sim/net": "sim_net.h",
-    "tests/sim/fs": ["sim_fs.h"],
+    "tests/sim/fs": ["orphans.h", "sim_fs.h"],
     "tests/sim/cluster": "cluster.h",
     "jepsen/key": ["key.h"],
     "jepsen/queue": ["history.h"],

@@ -16,32 +16,47 @@ static bool is_only_descriptor(int fd)
            fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
 }
 
+__attribute__((weak)) bool store_fs_may_shrink(const struct store_fs *fs)
+{
+    return fs->ops == store_fs_posix()->ops;
+}
+
 /* A truncation inside a folio zeroes its rest, which a socket may still have from sendfile(). So a
  * step is the largest folio: 2 MiB with pages of 4 KiB. */
-static void shrink(int fd)
+__attribute__((weak)) uint64_t store_fs_shrink_step(const struct store_fs *fs, int fd)
 {
+    (void)fs;
     off_t page = sysconf(_SC_PAGESIZE);
     off_t step = page * (page / (off_t)sizeof(uint64_t));
     struct statfs type;
     struct stat st;
     if (fstat(fd, &st) != 0 || st.st_nlink > 0 || st.st_size <= step || fstatfs(fd, &type) != 0 ||
         type.f_type != EXT4_SUPER_MAGIC || !is_only_descriptor(fd)) {
-        return;
+        return 0;
     }
-    off_t size = (st.st_size - 1) / step * step;
-    while (size > 0 && ftruncate(fd, size) == 0) {
-        size -= step;
+    return (uint64_t)step;
+}
+
+static void shrink(const struct store_fs *fs, int fd)
+{
+    uint64_t step = store_fs_shrink_step(fs, fd);
+    uint64_t size = 0;
+    enum err e = step == 0 ? ERR_NONE : store_fs_size(fs, fd, &size);
+    while (e == ERR_NONE && size > step) {
+        size = (size - 1) / step * step;
+        e = store_fs_truncate(fs, fd, size);
     }
 }
 
 enum err store_fs_unlink_in_steps(const struct store_fs *fs, const char *path)
 {
-    bool is_real = fs->ops == store_fs_posix()->ops;
-    int fd = is_real ? open(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1;
+    int fd = -1;
+    bool is_open =
+        store_fs_may_shrink(fs) && store_fs_open(fs, path, STORE_OPEN_WRITE, &fd) == ERR_NONE;
     enum err e = store_fs_unlink(fs, path);
-    if (fd >= 0) {
-        shrink(fd);
-        close(fd);
+    if (is_open) {
+        shrink(fs, fd);
+        store_fs_close(fs, fd);
     }
     return e;
 }

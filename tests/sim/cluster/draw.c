@@ -13,7 +13,7 @@ enum { FOUNDER_EVERY = 20, FOUNDER_FIRST = 6 };
 enum { THROTTLED_EVERY = 9, THROTTLED_FIRST = 1, LATE_JOBS_EVERY = 11, LATE_JOBS_FIRST = 5 };
 enum { ERASURE_EVERY = 3, SECOND_CRASH_EVERY = 4, SECOND_CRASH_FIRST = 2001 };
 /* The injected bugs rely on the first 2,000 seeds as they are. */
-enum { SLOW_SYNCS_EVERY = 19, SLOW_SYNCS_FIRST = 2014 };
+enum { SLOW_SYNCS_EVERY = 19, SLOW_SYNCS_FIRST = 2014, SHRINK_EVERY = 7, SHRINK_FIRST = 2002 };
 enum { EXCHANGE_EVERY = 13, EXCHANGE_FIRST = 2002, MOSTLY_SYNCED_FIRST = 2001 };
 /* Clusters that have been upgraded, but lack the feature level of the defaults. */
 enum { OLD_DEFAULTS_EVERY = 17 };
@@ -197,6 +197,11 @@ static void draw_late_additions(struct draw *d, uint64_t seed)
     }
     if (seed >= SLOW_SYNCS_FIRST && seed % SLOW_SYNCS_EVERY == 0 && d->flushed) {
         draw_slow_syncs(d);
+    }
+    if (seed >= SHRINK_FIRST && seed % SHRINK_EVERY == 0) {
+        sim_scenario_at(d->s, 0, "shrink 1024");
+        d->now_ms = between(d, WARM_UP_MS, d->end_ms);
+        AT(d, 0, "shrink 1024 %s", chance(d, 50) ? "power" : "kill");
     }
 }
 

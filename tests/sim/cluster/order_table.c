@@ -166,6 +166,7 @@ void sim_reset_limits(void)
 {
     resume_limits = STORE_RESUME_LIMITS_DEFAULT;
     erasure_age_ms = STORE_JOURNAL_ERASURE_AGE_MS;
+    sim_reset_shrinking();
 }
 
 int64_t store_journal_erasure_age_ms(void)
@@ -305,6 +306,18 @@ static void expect_takeovers(struct sim_world *world, const struct sim_order *or
     }
 }
 
+static void expect_count(struct sim_world *world, const struct sim_order *order)
+{
+    const char *name = order->argv[2];
+    for (int i = 3; i < order->argc; i++) {
+        name = arena_printf(&world->arena, "%s %s", name, order->argv[i]);
+    }
+    uint64_t count = sim_tallied(world->report, name);
+    if (count < strtoull(order->argv[1], NULL, 10)) {
+        sim_fail(world, "Scenario: too little has happened", "%s: %" PRIu64, name, count);
+    }
+}
+
 static void expect_leader(struct sim_world *world, const struct sim_order *order)
 {
     struct sim_machines list;
@@ -417,6 +430,7 @@ static const struct sim_order_kind kinds[] = {
     {"work", 3, 5, work},
     {"resume-points", 3, 3, resume_points},
     {"erasure", 2, 2, erasure},
+    {"shrink", 2, 3, sim_order_shrink},
     {"clock", 4, 4, clock_order},
     {"disk", 3, 10, sim_order_disk},
     {"exhaust", 2, 2, sim_order_exhaust},
@@ -424,6 +438,7 @@ static const struct sim_order_kind kinds[] = {
     {"expect-expired", 4, 4, expect_expired},
     {"expect-free", 3, 3, expect_free},
     {"expect-takeovers", 2, 2, expect_takeovers},
+    {"expect-count", 3, SIM_ARGS_MAX, expect_count},
     {"expect-leader", 3, 4, expect_leader},
     {"expect-intact", 4, 4, expect_intact},
     {"store", 4, 4, sim_order_store},
@@ -458,7 +473,8 @@ static enum err check_order(struct sim_world *world, const struct sim_order *ord
                kind->obey == sim_order_link || kind->obey == sim_order_reset ||
                kind->obey == sim_order_stall;
     if (kind->obey != note && kind->obey != sim_order_progress && kind->obey != resume_points &&
-        kind->obey != erasure && kind->obey != expect_takeovers && order->argc > 1 &&
+        kind->obey != erasure && kind->obey != expect_takeovers && kind->obey != sim_order_shrink &&
+        kind->obey != expect_count && order->argc > 1 &&
         (!sim_word_may_name(world, order->argv[1]) ||
          (two && !sim_word_may_name(world, order->argv[3])))) {
         buf_printf(why, "line %d: there is no machine %s", order->line, order->argv[1]);

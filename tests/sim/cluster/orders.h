@@ -23,6 +23,8 @@
  *     work M TIMES [PERCENT TIME]       what a job of its threads takes; some take up to TIME
  *     resume-points BYTES TIME          the least growth and time between two (store/log/resume.h)
  *     erasure TIME                      journals are erased so long after a commit
+ *     shrink BYTES [kill|power]         deleted files are freed in such steps (store/fs/shrink.h);
+ *                                       the next node to take two or more crashes among them
  *     clock M jump MS · clock M drift PPM
  *     disk M fail OPS ERROR TIMES [after N] [path TEXT]     OPS: write+sync+…; ERROR: io, full,
  *                                       busy (no descriptor is left)
@@ -55,6 +57,7 @@
  *     expect-expired MM TOPIC TIME      no closed segment there ends with a record older than TIME
  *     expect-free MM BYTES              so much of the disk is free
  *     expect-takeovers N                so many followers have replaced their leaders
+ *     expect-count N NAME…              that counter of the summary has reached N
  *     expect-leader MM TOPIC [loss]     one of them leads each partition; and a loss is recorded
  *     expect-intact MM TOPIC all|none   their replicas count as intact, and none leads yet
  *     store MM slow TIMES · store MM away 1|0      their requests to the object store
@@ -120,10 +123,15 @@ void sim_order_exhaust(struct sim_world *world, const struct sim_order *order);
 /* orders_files.c */
 void sim_order_files(struct sim_world *world, const struct sim_order *order);
 
+/* orders_shrink.c */
+void sim_order_shrink(struct sim_world *world, const struct sim_order *order);
+void sim_reset_shrinking(void);
+void sim_shrink_note_change(const struct sim_machine *m, const struct sim_change *change);
+
 /* orders_store.c */
 void sim_order_store(struct sim_world *world, const struct sim_order *order);
 
-/* For a new world: undoes the orders `resume-points` and `erasure` of the last one. */
+/* For a new world: undoes the orders `resume-points`, `erasure` and `shrink` of the last one. */
 void sim_reset_limits(void);
 
 #endif

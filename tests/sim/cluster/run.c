@@ -11,6 +11,7 @@
 #include "tests/sim/cluster/check/progress.h"
 #include "tests/sim/cluster/load.h"
 #include "tests/sim/cluster/orders.h"
+#include "tests/sim/fs/orphans.h"
 
 enum { SWEEP_MS = 100, CONVERGE_LOOK_MS = 250, NOT_HEALED = -1, DEFAULT_EXPIRATION_MS = 86400000 };
 
@@ -110,11 +111,16 @@ static void on_calling(void *arg, const struct sim_disk *disk, enum sim_op op, c
 static void on_changing(void *arg, const struct sim_disk *disk, const struct sim_change *change)
 {
     sim_aim_note_change(owner_of(arg, disk), change);
+    sim_shrink_note_change(owner_of(arg, disk), change);
 }
 
 static enum err read_file(void *arg, const struct sim_read *read, size_t *got)
 {
     struct sim_world *world = arg;
+    /* A thread reads through os_file_dup(), which holds nothing here. */
+    if (!sim_net_in_turn(world->net) && !sim_fs_is_open(world->fs, read->fd)) {
+        return ERR_IO;
+    }
     return sim_fs_read(world->fs, read->fd, store_room(read->to, read->len), (uint64_t)read->pos,
                        got);
 }

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "tests/sim/fs/inode.h"
+#include "tests/sim/fs/orphans.h"
 #include "tests/sim/fs/private.h"
 
 /* Far from real descriptors, so that one of them is never taken for one of ours. */
@@ -110,6 +111,12 @@ static struct sim_fd *fd_find(struct sim_fs *fs, int fd)
     ASSERT(fd >= FD_FIRST && i < fs->fd_count);
     ASSERT(fs->fds[i].disk != NULL);
     return &fs->fds[i];
+}
+
+bool sim_fs_is_open(const struct sim_fs *fs, int fd)
+{
+    ASSERT(fd >= FD_FIRST && (uint32_t)(fd - FD_FIRST) < fs->fd_count);
+    return fs->fds[fd - FD_FIRST].disk != NULL;
 }
 
 static enum err call_open(void *state, const char *path, uint32_t flags, int *fd)
@@ -364,6 +371,27 @@ static enum err call_truncate(void *state, int fd, uint64_t size)
                        .op = SIM_OP_TRUNCATE, .path = slot->path, .fd = fd, .size = size});
     sim_file_truncate(slot->inode, size);
     return ERR_NONE;
+}
+
+static bool is_below(const struct sim_inode *dir, const struct sim_inode *file)
+{
+    size_t at = 0;
+    for (const struct sim_entry *e; dir->is_dir && (e = map_next(&dir->names, &at)) != NULL;) {
+        if (e->inode == file || is_below(e->inode, file)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool sim_disk_make_orphan(struct sim_disk *disk, int fd)
+{
+    struct sim_inode *file = fd_find(disk->fs, fd)->inode;
+    if (file == NULL || file->opens > 1 || is_below(disk->root, file)) {
+        return false;
+    }
+    file->is_orphan = true;
+    return true;
 }
 
 static enum err call_size(void *state, int fd, uint64_t *size)

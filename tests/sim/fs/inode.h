@@ -63,6 +63,7 @@ struct sim_inode {
     uint32_t flip_count;
     uint32_t opens;    /* descriptors and watches */
     uint32_t errors;   /* of writeback; Linux's errseq_t */
+    bool is_orphan;    /* if a power cut brings its name back, it also takes back its cuts */
     bool error_unseen; /* no sync has reported the last one */
     /* Directories. */
     struct map names;        /* struct sim_entry */

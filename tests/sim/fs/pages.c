@@ -356,6 +356,9 @@ static void commit_cut(struct sim_inode *file)
 
 void sim_file_write_back(struct sim_inode *file, struct prng *p)
 {
+    if (file->is_orphan) {
+        return;
+    }
     commit_cut(file);
     for (uint32_t i = 0; i < file->touched_count; i++) {
         uint32_t index = file->touched[i];
@@ -470,7 +473,9 @@ static void crash_page(struct sim_inode *file, struct sim_page *page, struct prn
 
 void sim_file_crash(struct sim_inode *file, struct prng *p, uint32_t keep)
 {
-    if (file->cut < file->synced_size && !prng_chance(p, keep, 100)) {
+    bool was_orphan = file->is_orphan;
+    file->is_orphan = false;
+    if (file->cut < file->synced_size && (was_orphan || !prng_chance(p, keep, 100))) {
         lose_cut(file);
     } else {
         commit_cut(file);
