@@ -316,12 +316,13 @@ static void batch_acked(struct batch *b, int64_t base_offset)
 
 /* The first batch that is not acknowledged must be the next one for the leader (G-ORDER). It may
  * not be if the leader had forgotten the producer (X-FORGOTTEN-PRODUCER), and has stored a retry or
- * an abandoned attempt of an earlier batch again. */
+ * an abandoned attempt of an earlier batch again, or if it is itself a forgotten batch's retry. */
 static bool may_be_out_of_order(const struct batch *b)
 {
     const struct partition *p = b->partition;
-    return p->rewound || (p->abandoned && p->acked_value >= 0 &&
-                          sim_ledger_may_be_forgotten(ledger_of(p), p->acked_value));
+    return p->rewound || (b->failed && sim_ledger_may_be_forgotten(ledger_of(p), b->first_value)) ||
+           (p->abandoned && p->acked_value >= 0 &&
+            sim_ledger_may_be_forgotten(ledger_of(p), p->acked_value));
 }
 
 static bool may_follow_lost_batch(const struct batch *b)
