@@ -98,6 +98,21 @@ def an_administrator_can_remove_its_own_user() -> None:
 
 
 @case
+def a_waiting_fetch_ends_when_its_user_removes_itself() -> None:
+    with with_scram("fetch") as node:
+        node.create_topic("t")
+        node.allow("alice", ("ALTER", "CLUSTER", "kafka-cluster"), ("READ", "TOPIC", "t"))
+        set_user(node.broker("admin"), "alice", "old")
+        own = connect(node.port, "alice", "old")
+        own.send("Fetch", 11, ReplicaId=-1, MaxWaitMs=600000, MinBytes=1, Topics=[
+            {"Topic": "t", "Partitions": [{"PartitionMaxBytes": 1000}]}])
+        own.send("AlterUserScramCredentials", 0,
+                 Deletions=[{"Name": "alice", "Mechanism": SHA_256}])
+        node.wait_for_line("access is withdrawn")
+        assert is_closed(own)
+
+
+@case
 def a_tokens_connections_are_closed_when_it_expires() -> None:
     with with_scram("tokens") as node:
         owner = node.broker("alice")

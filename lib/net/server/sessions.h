@@ -19,8 +19,8 @@ void net_server_visit_sessions(struct net_server *server,
                                void (*visit)(void *arg, const struct net_session *session),
                                void *arg);
 
-/* Closes the connection. If it is changing SCRAM users, and so may have removed its own, it first
- * gets its responses; nothing more is read. */
+/* Closes the connection. If its only open request changes SCRAM users, and so may have removed its
+ * own, it first gets the response; nothing more is read. */
 void net_session_end(const struct net_session *session);
 
 #endif
