@@ -88,6 +88,22 @@ def a_batch_does_not_overtake_one_with_a_used_sequence(cluster: Cluster) -> None
 
 
 @case
+def only_librdkafka_is_told_to_raise_its_epoch_after_a_gap(cluster: Cluster) -> None:
+    """Its abort drops requests that have their sequences. Before 2.3 it dies of the usual error,
+    if it has missed the first response."""
+    producer = Pipeliner(cluster)
+    with producer.connect() as connection:
+        producer.begin()
+        producer.write(connection, 0, b"aborted")
+        producer.end(commits=False)
+        producer.begin()
+        assert producer.send(connection, 3, b"behind a gap") == Error.UNKNOWN_PRODUCER_ID
+    with cluster.connect(cluster.port(cluster.leader_of(producer.topic, 0))) as unnamed:
+        assert producer.send(unnamed, 3, b"behind a gap") == Error.OUT_OF_ORDER_SEQUENCE_NUMBER
+    producer.end(commits=False)
+
+
+@case
 def kafkajs_is_not_refused_by_a_leader_that_returns(cluster: Cluster) -> None:
     """It sends no name. Its retry spreads the records over the partitions anew, and loses some."""
     producer = Pipeliner(cluster)

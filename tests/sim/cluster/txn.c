@@ -272,9 +272,9 @@ static void on_written(void *arg, enum err e, const void *response, struct net_r
             note_in_log(t, p->index, p->base_offset, is_seen);
         } else if (e == ERR_NONE || err_class(e) == ERR_CLASS_RETRY) {
             e = (enum err)p->error_code;
-            starts_over =
-                (e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER && may_have_lost_beginning(t, p->index)) ||
-                (e == ERR_UNKNOWN_PRODUCER_ID && may_refuse_reuse(t, p->index));
+            bool may_be_gap = e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER || e == ERR_UNKNOWN_PRODUCER_ID;
+            starts_over = (may_be_gap && may_have_lost_beginning(t, p->index)) ||
+                          (e == ERR_UNKNOWN_PRODUCER_ID && may_refuse_reuse(t, p->index));
         }
     }
     if (starts_over) {
