@@ -7,6 +7,7 @@
 
 #include "jepsen/client/keys.h"
 #include "jepsen/client/payload.h"
+#include "jepsen/client/safe_destroy.h"
 
 enum { POLL_MS = 1000, END_TIMEOUT_MS = 10000, ABORT_ATTEMPT_MS = 1000, SEND_DEADLINE_MS = 7000 };
 
@@ -57,6 +58,7 @@ rd_kafka_t *producer_new(const struct options *options, const char *transactiona
         char timeout_ms[16];
         snprintf(timeout_ms, sizeof timeout_ms, "%d", PRODUCER_TRANSACTION_TIMEOUT_S * 1000);
         kafka_conf_set(conf, "transaction.timeout.ms", timeout_ms);
+        safe_destroy_install(conf);
     } else if (options->idempotent) {
         kafka_conf_set(conf, "enable.idempotence", "true");
         if (options->burst > 1) {
