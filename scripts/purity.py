@@ -57,6 +57,7 @@ GLOBALS_ALLOWED = {
     ("tests/sim/net/events.o", "current"): "whose code runs: tests/sim/net/sim_net.h",
     ("tests/sim/cluster/order_table.o", "resume_limits"): "of the one world that a process runs",
     ("tests/sim/cluster/order_table.o", "erasure_age_ms"): "likewise",
+    ("tests/sim/cluster/orders_shrink.o", "shrinking"): "likewise",
     ("lib/store/fs/fs.o", "job_steps"): "thread-local, and set only during one job: progress.h",
     ("lib/store/fs/fs.o", "job_sync_ms"): "likewise",
     ("lib/base/system.o", "urandom_fd"): "opened once; a simulation replaces this file",
