@@ -64,5 +64,6 @@ void safe_destroy_install(rd_kafka_conf_t *conf)
     sem_t *loop_ended = MEM_NEW(sem_t);
     sem_init(loop_ended, 0, 0);
     ASSERT(rd_kafka_conf_interceptor_add_on_new(conf, name, on_new, loop_ended) == 0);
-    ASSERT(rd_kafka_conf_interceptor_add_on_conf_destroy(conf, name, on_conf_destroy, loop_ended) == 0);
+    ASSERT(rd_kafka_conf_interceptor_add_on_conf_destroy(conf, name, on_conf_destroy, loop_ended) ==
+           0);
 }

@@ -1,7 +1,7 @@
 /* Avoids a race in rd_kafka_destroy() of a transactional producer.
  *
- * The main thread of librdkafka 2.0.2 counts an AddPartitionsToTxn request after it has handed it to
- * a broker thread. If the producer is being destroyed, that thread fails the request at once and
+ * The main thread of librdkafka 2.0.2 counts an AddPartitionsToTxn request after it has handed it
+ * to a broker thread. If the producer is being destroyed, that thread fails the request at once and
  * asserts `txn_req_cnt > 0`. Here it waits until the main thread has left its loop. Nothing that is
  * sent changes. */
 #ifndef JEPSEN_CLIENT_SAFE_DESTROY_H
