@@ -413,6 +413,7 @@ def lone(cluster: ModelCluster) -> Figures:
 def slow_follower(cluster: ModelCluster) -> Figures:
     def median_ms(records: int) -> float:
         done = cluster.generate("latency", topic.name, records, 100, "rate=1500", "keys=10000")
+        cluster.count(topic, records)
         return done["p50_us"] / 1000
 
     def syncs(part: str) -> float:
