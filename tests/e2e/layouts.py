@@ -157,8 +157,9 @@ class Site:
         for host, node in self.nodes.items():
             if host not in but and not node.runs():
                 node.launch()
-        for host in (host for host in self.brokers if host not in but):
-            self.nodes[host].wait_for_line("lifecycle: unfenced")
+        for host, node in self.nodes.items():
+            if host not in but:
+                node.wait_for_line("lifecycle: unfenced" if host in self.brokers else ": listening")
         self.must("ready", "--brokers", str(len(self.brokers) - len(but)), "--timeout",
                   str(DEADLINE_S))
 
