@@ -83,15 +83,15 @@ def git(root: str, *arguments: str) -> list[str]:
 
 def last_landing(root: str) -> str:
     """The commit at which this branch has left main. Main itself does not know its landings, so
-    there it is the last commit on which the night has passed `make test-all`."""
+    there it is the last commit on which the night has run all parts of `make test-all`."""
     mains = git(root, "for-each-ref", "--format=%(refname)", "refs/remotes/origin/main",
                 "refs/heads/main")
     forks = [git(root, "merge-base", "HEAD", main)[0] for main in mains]
     if behind := [fork for fork in forks if [fork] != git(root, "rev-parse", "HEAD")]:
         return behind[0]
-    passes = re.findall(r"^\| `test-all-\d` .* ([0-9a-f]{8}) \| \d{4}-",
-                        Path(root, "tests/passed.md").read_text(), re.M)
-    return git(root, "merge-base", "--octopus", *passes)[0]
+    runs = re.findall(r"^\| `test-all-\d` .*\| [^|]*?([0-9a-f]{8})[^|]* \| \d{4}-",
+                      Path(root, "tests/passed.md").read_text(), re.M)
+    return git(root, "merge-base", "--octopus", *runs)[0]
 
 
 def of_commit(root: str, base: str, count: int = COUNT) -> tuple[int, list[str]] | None:
