@@ -10,7 +10,7 @@ import causes
 from causes import Cause, Setup
 from headline import targets
 from nemesis.fault import Fault
-from series import fields, operations
+from series import earliest_acks_s
 from verdict import INVALID, Verdict
 from watcher import Leader
 from workloads import partition_of_key
@@ -93,13 +93,13 @@ def find(verdict: Verdict, history: str, leaders: dict[str, list[Leader]],
          unclean: list[Election]) -> list[Incident]:
     """Returns the largest first."""
     records = affected(verdict)
-    lines = operations(history, (op for _, _, op in records))
+    acked_s = earliest_acks_s(history, (op for _, _, op in records))
     elections = {name: [one for one in unclean if one.partition == name] +
                  seen_elections(name, leaders.get(name, []))
                  for name in {name for _, name, _ in records}}
     found: dict[tuple[str, str, Election | None], Incident] = {}
     for fate, name, op in records:
-        time_s = int(fields(lines[op])["time"]) / 1e9
+        time_s = acked_s[op]
         key = fate, name, election_of(fate, time_s, elections[name])
         incident = found.setdefault(key, Incident(*key))
         incident.acked_s.append(time_s)

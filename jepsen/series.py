@@ -80,6 +80,22 @@ def met(history: str, faults: list[Fault]) -> list[Met]:
             for fault in sorted(faults, key=lambda fault: fault.from_s)]
 
 
+def earliest_acks_s(history: str, indexes: Iterable[int]) -> dict[int, float]:
+    """For the operations with these indexes. A send of several records ends with its last
+    acknowledgement, so the others may have come as early as its invocation."""
+    wanted, found, invoked = set(indexes), {}, {}
+    if wanted:
+        with open(history, encoding="utf-8") as file:
+            for line in file:
+                op = fields(line)
+                if op.get("type") == "invoke":
+                    invoked[op["process"]] = op["time"]
+                if (index := int(op.get("index", -1))) in wanted:
+                    is_burst = op["f"] == "send" and len(SENT_KEY.findall(line)) > 1
+                    found[index] = int(invoked[op["process"]] if is_burst else op["time"]) / 1e9
+    return found
+
+
 def operations(history: str, indexes: Iterable[int]) -> dict[int, str]:
     """The lines with these indexes."""
     wanted = set(indexes)

@@ -21,6 +21,7 @@ import headline  # noqa: E402
 import incidents  # noqa: E402
 import isolate  # noqa: E402
 import main as command_line  # noqa: E402
+import series  # noqa: E402
 import verdict as judge  # noqa: E402
 from causes import Setup  # noqa: E402
 from drivers import secure  # noqa: E402
@@ -311,6 +312,16 @@ def a_loss_is_told_with_its_fault_its_election_and_its_setting() -> None:
     assert "X-UNCLEAN" not in told(20)[1], "that election came before the records"
     faults.insert(1, Fault("power", "all", {"nodes": ["b-2"]}, 2, 2.5))
     assert "Then came fault 2 (power: b-2). At 5.0 s" in told(10)[0]
+
+
+@case
+def a_send_of_several_records_may_be_acknowledged_before_it_ends() -> None:
+    """A power cut in its middle then explains the loss of the first."""
+    sends = ["[[:send 1 11] [:send 2 12]]", "[[:send 1 13]]"]
+    history = saved("bursts.edn", "".join(
+        f"{{:index {index}, :process 0, :type :{('invoke', 'ok')[index % 2]}, :f :send, "
+        f":value {sends[index // 2]}, :time {index + 1}000000000}}\n" for index in range(4)))
+    assert series.earliest_acks_s(history, [1, 3]) == {1: 1, 3: 4}
 
 
 SENDS = [operation(0, "send", f"[[:send 1 1{i}]]", f"[[:send 1 [{i} 1{i}]]]") for i in range(3)]
