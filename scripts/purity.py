@@ -75,6 +75,7 @@ GLOBALS_ALLOWED = {
     ("jepsen/client/admin.o", "replication_factor"): "an option, set once before any thread",
     ("jepsen/client/command_config.o", "config"): "the same",
     ("jepsen/client/names.o", "prefix"): "the same",
+    ("jepsen/client/safe_destroy.o", "is_broker_thread"): "thread-local",
 }
 WRITABLE = (".data", ".bss", ".tdata", ".tbss", "*COM*")
 

@@ -18,6 +18,8 @@ FUNCTION_MAX = 70
 FILE_NOTE = 500
 FILE_MAX = 800
 PARAMS_MAX = 5
+# A library prescribes their parameters: (file, function).
+CALLBACKS = {("jepsen/client/safe_destroy.c", "on_response")}
 
 # What is not called, and what is instead. A path prefix in ALLOWED_IN may.
 BANNED = {
@@ -129,7 +131,7 @@ def check_function(report, path, lines, function):
     if last - first + 1 > FUNCTION_MAX:
         report.error(where, f"{name} has {last - first + 1} lines; at most {FUNCTION_MAX}")
     count = params(signature)
-    if count > PARAMS_MAX:
+    if count > PARAMS_MAX and (path, name) not in CALLBACKS:
         report.error(where, f"{name} has {count} parameters; at most {PARAMS_MAX}")
     body = "\n".join(lines[first - 1:last])
     if re.search(r"\bTRY\(", body) and re.search(r"\bgoto out\b", body):
