@@ -61,11 +61,6 @@ static void on_matched(void *arg)
     submit(broker, req);
 }
 
-static void do_nothing(void *arg)
-{
-    (void)arg;
-}
-
 /* A heartbeat with a pattern waits for one step of its scan, so that as a rule the first response
  * has partitions. No departure or join overtakes it, since that may be of the same member. */
 static bool await_matches(struct broker *broker, struct net_request *req)
@@ -78,7 +73,7 @@ static bool await_matches(struct broker *broker, struct net_request *req)
     if (waits) {
         req->state = broker;
         matcher->waiters++;
-        net_work_on(matcher->thread, do_nothing, on_matched, req);
+        net_work_on(matcher->thread, NULL, on_matched, req);
     }
     return waits;
 }

@@ -118,7 +118,7 @@ void net_work(struct net_loop *loop, net_fn *work, net_fn *done, void *arg);
 struct net_work_queue;
 struct net_work_queue *net_work_queue_new(struct net_loop *loop, const char *name, int threads);
 
-/* Any thread: like net_work() on this queue; `done` runs on the queue's loop. */
+/* Any thread: like net_work() on this queue, and `work` may be NULL. `done` runs on its loop. */
 void net_work_on(struct net_work_queue *queue, net_fn *work, net_fn *done, void *arg);
 
 /* On the queue's loop: waits until all queued work is done, joins the threads and runs the

@@ -238,6 +238,7 @@ static void queue_job(struct net_work_queue *queue, struct job job)
 
 void net_work_on(struct net_work_queue *queue, net_fn *work, net_fn *done, void *arg)
 {
+    work = work != NULL ? work : task_nothing;
     queue_job(queue, (struct job){.work = work, .done = done, .arg = arg});
 }
 
