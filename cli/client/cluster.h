@@ -26,6 +26,9 @@ void cluster_ask(struct cli *cli, const struct slice *topics, int32_t count);
 /* The same for no topic: who the brokers are. */
 void cluster_ask_brokers(struct cli *cli);
 
+/* The same for all topics, with the operations that are allowed on each. */
+void cluster_ask_operations(struct cli *cli);
+
 /* Makes the brokers known to the client, or the controllers where controllers are asked. Errors: of
  * client_call(). */
 enum err cluster_learn_nodes(struct cli *cli) MUST_USE;

@@ -121,22 +121,6 @@ static bool knows_files(const struct health_facts *facts, const struct health_ba
     return knows_all;
 }
 
-/* Like cluster_ask() for all topics, with the operations that are allowed on each. */
-static void ask_topics(struct cli *cli)
-{
-    struct wire_metadata_request *request = cluster_question(NULL, 0, &cli->arena);
-    request->include_topic_authorized_operations = true;
-    const void *body = NULL;
-    ask_need(cli, NULL,
-             client_call(cli, CLIENT_CALL(CLIENT_ANY, METADATA, CLUSTER_METADATA_VERSION, request),
-                         &body));
-    cli->metadata = body;
-    for (int32_t i = 0; i < cli->metadata->brokers_count; i++) {
-        const struct wire_metadata_response_brokers *broker = &cli->metadata->brokers[i];
-        client_set_node(cli, broker->node_id, broker->host, broker->port);
-    }
-}
-
 /* Fills `names` with the topics that have such a setting of their own. False: they are not known,
  * as with Apache Kafka. */
 static bool list_overrides(struct cli *cli, struct map *names)
@@ -193,7 +177,7 @@ static const struct slice *choose_topics(struct cli *cli, struct wire_metadata_r
 
 const struct slice *exposure_of_topics(struct cli *cli)
 {
-    ask_topics(cli);
+    cluster_ask_operations(cli);
     const struct wire_metadata_response *metadata = cli->metadata;
     struct slice *texts =
         ARENA_ARRAY(&cli->arena, (size_t)metadata->topics_count + 1, struct slice);
