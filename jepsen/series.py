@@ -1,7 +1,7 @@
 """What a page shows of a history: its writes, and single operations."""
 import re
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from nemesis.fault import Fault
@@ -80,30 +80,28 @@ def met(history: str, faults: list[Fault]) -> list[Met]:
             for fault in sorted(faults, key=lambda fault: fault.from_s)]
 
 
-def earliest_acks_s(history: str, indexes: Iterable[int]) -> dict[int, float]:
-    """For the operations with these indexes. A send of several records ends with its last
-    acknowledgement, so the others may have come as early as its invocation."""
-    wanted, found, invoked = set(indexes), {}, {}
+def picked(history: str, indexes: Iterable[int]) -> Iterator[tuple[int, str, str]]:
+    """Each of these indexes with its line, and the last invocation of that line's process."""
+    wanted, invoked = set(indexes), {}
     if wanted:
         with open(history, encoding="utf-8") as file:
             for line in file:
                 op = fields(line)
                 if op.get("type") == "invoke":
-                    invoked[op["process"]] = op["time"]
+                    invoked[op["process"]] = line
                 if (index := int(op.get("index", -1))) in wanted:
-                    is_burst = op["f"] == "send" and len(SENT_KEY.findall(line)) > 1
-                    found[index] = int(invoked[op["process"]] if is_burst else op["time"]) / 1e9
-    return found
+                    yield index, line.strip(), invoked.get(op.get("process", ""), line)
+
+
+def earliest_acks_s(history: str, indexes: Iterable[int]) -> dict[int, float]:
+    """For the operations with these indexes. A send of several records ends with its last
+    acknowledgement, so the others may have come as early as its invocation."""
+    def is_burst(line: str) -> bool:
+        return fields(line)["f"] == "send" and len(SENT_KEY.findall(line)) > 1
+    return {index: int(fields(invocation if is_burst(line) else line)["time"]) / 1e9
+            for index, line, invocation in picked(history, indexes)}
 
 
 def operations(history: str, indexes: Iterable[int]) -> dict[int, str]:
     """The lines with these indexes."""
-    wanted = set(indexes)
-    found = {}
-    if wanted:
-        with open(history, encoding="utf-8") as file:
-            for line in file:
-                index = int(fields(line).get("index", -1))
-                if index in wanted:
-                    found[index] = line.strip()
-    return found
+    return {index: line for index, line, _ in picked(history, indexes)}

@@ -17,7 +17,7 @@ from typing import Any
 
 import tiers
 from advice import await_finding
-from lib import IS_FULL, Cluster, case, main, produce_all, read_all, wait_for
+from lib import IS_FULL, NEVER, Cluster, case, main, produce_all, read_all, wait_for
 from moves import raw
 from relay import Front, Request, edited
 from released.builds import bin_of
@@ -30,7 +30,7 @@ EARLY = [b"early %d" % number for number in range(100)]
 LATER = [b"later %d" % number for number in range(900)]
 SINCE = [b"since %d" % number for number in range(5)]
 TIERED = "remote.storage.enable=true"
-UNSYNCED = f"flush.messages={2**63 - 1}"  # so that a power cut may empty its segment
+UNSYNCED = f"flush.messages={NEVER}"  # so that a power cut may empty its segment
 
 
 def night_case(function: Callable[[], None]) -> None:
