@@ -9,7 +9,6 @@
 #include "broker/replica/log/check_producer.h"
 
 enum {
-    COMMIT_VERSION_LOADING = 2,   /* knows COORDINATOR_LOAD_IN_PROGRESS */
     COMMIT_VERSION_ABORTABLE = 4, /* knows TRANSACTION_ABORTABLE */
     COMMIT_VERSION_ADDS = 5       /* of the second protocol: the partition is added by us */
 };
@@ -38,8 +37,7 @@ static enum err client_error(int16_t version, enum err e)
     case ERR_TRANSACTION_ABORTABLE:
         return version >= COMMIT_VERSION_ABORTABLE ? e : ERR_INVALID_TXN_STATE;
     case ERR_NETWORK_EXCEPTION:
-        return version >= COMMIT_VERSION_LOADING ? ERR_COORDINATOR_LOAD_IN_PROGRESS
-                                                 : ERR_COORDINATOR_NOT_AVAILABLE;
+        return ERR_COORDINATOR_LOAD_IN_PROGRESS;
     default:
         return ERR_COORDINATOR_NOT_AVAILABLE;
     }

@@ -2,8 +2,15 @@
 #include "broker/group/private.h"
 #include "proto/kafka/refusal.h"
 
+/* From this version on, clients know COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296). */
+enum { TXN_COMMIT_VERSION_LOADING = 2 };
+
 void *group_refusal_body(const struct group_request *rq, enum err error, struct arena *arena)
 {
+    if (error == ERR_COORDINATOR_LOAD_IN_PROGRESS && rq->api_key == WIRE_API_TXN_OFFSET_COMMIT &&
+        rq->version < TXN_COMMIT_VERSION_LOADING) {
+        error = ERR_COORDINATOR_NOT_AVAILABLE;
+    }
     struct wire_echo_saying saying = {rq->version, error, SLICE_NULL, arena};
     void *response = wire_refusal(rq->api_key, rq->body, &saying, false);
     if (rq->api_key == WIRE_API_JOIN_GROUP) {
