@@ -106,7 +106,7 @@ def in_java(release: str) -> Library:
 
 def kafkajs() -> Library:
     node("kafkajs")
-    return Library(["node", os.path.join(OUT, "kafkajs/transactions.js")])
+    return Library(["node", os.path.join(OUT, "kafkajs/transactions.js")], waits_for_loading=False)
 
 
 def without(scenarios: list[Scenario], *left_out: Scenario) -> list[Scenario]:

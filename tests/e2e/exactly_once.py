@@ -37,6 +37,7 @@ class Library:
     posts: bool = False  # it has the command "post"
     commits_offsets: bool = True  # else it ignores the command "offsets"
     raises_epoch: bool = False  # so a transaction with a used sequence aborts
+    waits_for_loading: bool = True  # it retries while a coordinator loads its partition
 
 
 def librdkafka(python: str, name: str = "", version: str = "", is_known: bool = True) -> Library:
@@ -105,6 +106,9 @@ class Application:
         response = call(self.cluster, self.cluster.leader_of(TRANSACTIONS, 0),
                         "DescribeTransactions", 0, TransactionalIds=[self.topic])
         return str(response["TransactionStates"][0]["TransactionState"])
+
+    def has_coordinators(self) -> bool:
+        return bool(self.state()) and self.fetch_offset()["ErrorCode"] == Error.NONE
 
     def has_ended(self) -> bool:
         return self.state() in ("CompleteCommit", "CompleteAbort", "Empty")
@@ -199,6 +203,8 @@ def moves_cause_no_error(cluster: Cluster, library: Library) -> None:
         for n, topic in enumerate([TRANSACTIONS, GROUPS, app.topic] * 2):
             app.do("begin", f"send {n}", "offsets 2")
             move(cluster, topic)
+            if not library.waits_for_loading:
+                wait_for(app.has_coordinators, 60, "the coordinators have loaded")
             if n < 3:
                 app.do(f"send {n}", "offsets 3")
             app.do("commit")
