@@ -2,6 +2,7 @@
 #include "tests/sim/cluster/draw_dice.h"
 
 enum { GROUPS_MAX = 2, REPLICAS = 3, RECORD_BYTES_MAX = 1000000 };
+enum { EARLY_RETIREMENT_FIRST = 2001 }; /* the injected bugs rely on the seeds before */
 
 /* The option `every`: pauses from at least `low_ms` up to at least `high_ms`. */
 static struct name every(struct draw *d, int64_t low_ms, int64_t high_ms)
@@ -238,8 +239,11 @@ static void retirement(struct draw *d)
     if (d->s->brokers > REPLICAS && !d->s->combined) {
         struct name name = broker(d);
         int64_t away_ms = some(d, 100, 8000);
-        AT(d, between(d, 3000, 15000), "load client-1 retire broker=%s away=%" PRId64 "ms",
-           name.text, away_ms);
+        int64_t at_ms = between(d, 3000, 15000);
+        if (d->s->seed >= EARLY_RETIREMENT_FIRST && at_ms % 2 == 0) {
+            at_ms = 2500; /* few drains that begin under faults end in time */
+        }
+        AT(d, at_ms, "load client-1 retire broker=%s away=%" PRId64 "ms", name.text, away_ms);
     }
 }
 
