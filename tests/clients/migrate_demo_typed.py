@@ -81,7 +81,7 @@ def other_commands(terminal: Terminal) -> None:
         assert "Begin with a machine (kafka-1, kafka-2, kafka-3)" in terminal.run(typed)
     assert "__consumer_offsets" in terminal.run("kafka-2 craft topic list")
     said = terminal.run("kafka-2 systemctl status kafka")
-    assert "kafka on kafka-2: active" in said and len(said.splitlines()) > 3, said
+    assert "\nkafka: active" in said and len(said.splitlines()) > 3, said
     for words in "start craft-controller@3001", "restart kafka", "":
         said = terminal.type(f"kafka-2 systemctl {words}\n")
         assert "craft-controller@3002" in said and "(exit status 1)" in said, said
