@@ -32,7 +32,8 @@ OLD = "8147e975"  # the last release that left version 0 in meta.properties
 TOPIC = "orders"
 PARTITIONS = 6
 DISKS = "/var/lib/kafka*"
-REFUSAL = re.compile(r".*(Unrecognized version|unexpected version).*", re.I)
+# After `finalize` the topics are synced, so the directories have a journal.
+REFUSAL = re.compile(r".*(Unrecognized version|unexpected version|journal in use).*", re.I)
 
 
 def run_playbook(site: RollingSite, machines: list[Machine]) -> None:
