@@ -98,11 +98,11 @@ class Manager(Systemctl):
 
     def __init__(self, site: Machines, n: int) -> None:
         self.site, self.n, self.craft = site, n, f"craft-broker@{n}"
-        super().__init__(f"{site.dir}/bin-{n}", {
+        super().__init__(f"{site.dir}/bin-{n}", lambda: {
             "kafka": Service(lambda: site.alone(site.start_kafka, n),
                              lambda: site.alone(site.stop_kafka, n), lambda: n in site.locks),
             self.craft: Service(lambda: site.alone(site.start, self.craft),
-                                lambda: site.stop(self.craft), lambda: site.runs(self.craft))}.get)
+                                lambda: site.stop(self.craft), lambda: site.runs(self.craft))})
         self.enabled.add("kafka")
 
     def respond(self, verb: str, names: list[str], now: bool) -> tuple[int, str]:

@@ -173,7 +173,7 @@ class Machine:
         ip(f"link add name {self.name} type veth peer name eth0 netns {self.holder.pid}",
            f"link set {self.name} master switch up")
         ip(f"address add {self.address}/24 dev eth0", "link set eth0 up", prefix=self.enter)
-        self.manager = Systemctl(self.path("/var/lib/bin"), lambda name: self.units.get(name))
+        self.manager = Systemctl(self.path("/var/lib/bin"), lambda: self.units)
         self.is_on = True
         threading.Thread(target=self.restart, daemon=True).start()
 

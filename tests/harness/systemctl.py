@@ -2,7 +2,7 @@
 import os
 import socketserver
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Protocol
 
@@ -38,7 +38,7 @@ class Systemctl(socketserver.ThreadingUnixStreamServer):
 
     daemon_threads = True
 
-    def __init__(self, directory: str, find: Callable[[str], Service | None]) -> None:
+    def __init__(self, directory: str, units: Callable[[], Mapping[str, Service]]) -> None:
         respond = self.respond
 
         class Handler(socketserver.StreamRequestHandler):
@@ -47,7 +47,7 @@ class Systemctl(socketserver.ThreadingUnixStreamServer):
                 verb, *names = [word for word in words if not word.startswith("--")] or [""]
                 status, output = respond(verb, names, "--now" in words)
                 self.wfile.write(f"{status} {output}".encode())
-        self.find = find
+        self.units = units
         self.enabled: set[str] = set()
         os.makedirs(directory, exist_ok=True)
         Path(directory, "systemctl").write_text(SCRIPT)
@@ -60,9 +60,10 @@ class Systemctl(socketserver.ThreadingUnixStreamServer):
 
     def respond(self, verb: str, names: list[str], now: bool) -> tuple[int, str]:
         """Returns the exit status and the output."""
-        units = {name: unit for name in names if (unit := self.find(name))}
+        units = {name: unit for name in names if (unit := self.units().get(name))}
         if verb not in VERBS or not names or set(units) != set(names):
-            return 1, f"This systemctl has only the test's units, and {', '.join(VERBS)}.\n"
+            return 1, (f"This systemctl has the verbs {', '.join(VERBS)}, and the units "
+                       f"{', '.join(self.units())}.\n")
         if verb in ("status", "is-active"):
             return 0 if all(unit.runs() for unit in units.values()) else INACTIVE, "".join(
                 f"{name}: {'active' if unit.runs() else 'inactive'}\n" +
