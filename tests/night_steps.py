@@ -211,14 +211,14 @@ MIGRATED = {
     "rolling_released": "Today's programs end a migration that the last release has begun.",
     "rolling_playbook": "A site's old playbook, which starts Apache Kafka again, does no harm.",
     "migrate_demo_typed": "The commands that `make migrate-demo` prints work.",
-    "kafka_aged": "Apache Kafka takes back logs that have aged on craft.",
+    "kafka_aged": "Apache Kafka {} takes back logs that have aged on craft.",
     "rolling_containers": "The examples for containers move a cluster and take it back.",
     "kafka_migrate": "A cluster on ZooKeeper moves all at once, and back.",
     "migrate_faults": "That move loses nothing with a fault at each of its steps.",
     "migrate_by_hand": "The manual procedure of that move works.",
     "hardened": "A migrated cluster names each loss, and loses nothing once it is hardened.",
 }
-RELEASES_IN_TURN = {"mixed": ["3.9.1", "4.4.0"]}
+RELEASES_IN_TURN = {"mixed": ["3.9.1", "4.4.0"], "kafka_aged": ["2.1.1", "2.8.2", "3.9.1"]}
 MIGRATIONS = [
     *(Step("-".join(["e2e-migrate", name.replace("_", "-"), release]).rstrip("-"),
            f"make e2e-migrate MIGRATIONS={name} RELEASE={release}", MIGRATED[name].format(release),
