@@ -82,7 +82,7 @@ def other_commands(terminal: Terminal) -> None:
     assert "__consumer_offsets" in terminal.run("kafka-2 craft topic list")
     said = terminal.run("kafka-2 systemctl status kafka")
     assert "\nkafka: active" in said and len(said.splitlines()) > 3, said
-    for words in "start craft-controller@3001", "restart kafka", "":
+    for words in "start craft-controller@3001", "reload kafka", "":
         said = terminal.type(f"kafka-2 systemctl {words}\n")
         assert "craft-controller@3002" in said and "(exit status 1)" in said, said
 

@@ -3,6 +3,7 @@ import os
 import socketserver
 import threading
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Protocol
 
@@ -33,8 +34,8 @@ class Service(Protocol):
 
 
 class Systemctl(socketserver.ThreadingUnixStreamServer):
-    """Puts the script into `directory`. `find` returns the unit of a name, or None. Each call runs
-    on a thread of its own, and fails if it raises an exception."""
+    """Puts the script into `directory`. `units` returns the machine's units by name. Each call
+    runs on a thread of its own, and fails if it raises an exception."""
 
     daemon_threads = True
 
@@ -46,7 +47,8 @@ class Systemctl(socketserver.ThreadingUnixStreamServer):
                 words = self.rfile.readline().decode().split()
                 verb, *names = [word for word in words if not word.startswith("--")] or [""]
                 status, output = respond(verb, names, "--now" in words)
-                self.wfile.write(f"{status} {output}".encode())
+                with suppress(BrokenPipeError):  # Ctrl-C has ended the caller
+                    self.wfile.write(f"{status} {output}".encode())
         self.units = units
         self.enabled: set[str] = set()
         os.makedirs(directory, exist_ok=True)
