@@ -49,12 +49,13 @@ class Terminal:
         return said
 
 
-def processes() -> list[str]:
+def processes(field: str = "Name") -> list[str]:
+    """That field of the status of each process of the demo."""
     found = []
     for path in Path("/proc").glob("[0-9]*/environ"):
         with contextlib.suppress(OSError):
             if f"CRAFT_TEST_DIR={DIR}/demo\0".encode() in path.read_bytes():
-                found.append(path.with_name("comm").read_text().strip())
+                found += re.findall(rf"^{field}:\t(.*)", path.with_name("status").read_text(), re.M)
     return found
 
 
@@ -142,6 +143,9 @@ def ctrl_c_after_a_loss(release: str) -> None:
                  120, "the quorum")
         interrupt(terminal, replace)
         assert "runs craft" in terminal.run(replace)
+        # Python's readline misses a signal that comes between its prompt and its wait for a key.
+        wait_for(lambda: ("python3", "S (sleeping)") in zip(processes(), processes("State")), 60,
+                 "the wait for a key")
         found = counts(terminal.type(CTRL_C))
         assert (found["lost"], found["repeated"]) == (7, 1), found
 
