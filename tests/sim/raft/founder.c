@@ -41,6 +41,7 @@ void sim_note_foreign_word(struct sim_node *node, const struct sim_event *event)
                         event->response.leader_id >= 0 &&
                         node->world->nodes[event->response.leader_id].founder;
     node->is_told = true;
+    node->is_misled = event->knows_both;
     if (!node->foreign && (is_passed_on || !raft_voters_offset(node->raft, &offset))) {
         node->foreign = true;
         sim_say(node->world, "node %d may have joined the founder", node->index);
@@ -63,7 +64,7 @@ void sim_foreign_stops(struct sim_node *node)
     if (world->healed) {
         return;
     }
-    if (sim_has_spare_disk(world) && sim_chance(world, 1, 3)) {
+    if (node->foreign && sim_has_spare_disk(world) && sim_chance(world, 1, 3)) {
         sim_disk_wipe(node);
     }
     sim_schedule(world, sim_draw(world, SIM_MS, 3000 * SIM_MS), SIM_EVENT_START, node->index);

@@ -201,27 +201,15 @@ static void note_step(struct sim_node *node, const struct raft_event *event)
     sim_hash(world, (uint64_t)raft_high_watermark(node->raft));
 }
 
-/* One of the first voters that has joined a founder has its directory in both histories. */
-static bool lists_foreign_voter(const struct sim_node *node)
-{
-    const struct raft_voter_set *set = raft_voters(node->raft);
-    bool found = false;
-    for (int i = 0; i < set->count; i++) {
-        const struct sim_node *voter = &node->world->nodes[set->voters[i].id];
-        found |= voter->foreign && !voter->founder && sim_is_alive(node->world, set->voters[i]);
-    }
-    return found;
-}
-
 void sim_node_step(struct sim_node *node, struct raft_event *event, const struct sim_log *received)
 {
     event->now_ms = sim_node_ms(node);
     enum err e = raft_step(node->raft, event, &node->update);
-    /* It has believed both histories, and each has a leader of that epoch. */
-    node->foreign |= e != ERR_NONE && node->is_told &&
-                     (sim_log_end(&node->log) == 0 || lists_foreign_voter(node)) &&
-                     strcmp(node->update.why, "two leaders of one epoch") == 0;
-    if (e != ERR_NONE && node->foreign) {
+    /* Each history has a leader of that epoch. With an empty log it has believed both. */
+    bool has_two_leaders =
+        e != ERR_NONE && strcmp(node->update.why, "two leaders of one epoch") == 0;
+    node->foreign |= has_two_leaders && node->is_told && sim_log_end(&node->log) == 0;
+    if ((e != ERR_NONE && node->foreign) || (has_two_leaders && node->is_misled)) {
         sim_foreign_stops(node);
         return;
     }

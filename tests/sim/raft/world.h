@@ -175,11 +175,12 @@ struct sim_effect {
 struct sim_node {
     struct sim_world *world;
     int index;
-    int disk;     /* its number; the first ones are those of the nodes */
-    bool founder; /* that disk was formatted with itself as the only voter */
-    bool foreign; /* see founder.c */
-    bool is_told; /* a foreign node has told that disk its epoch */
-    bool spliced; /* it is foreign, and has fetched from a node that could not tell */
+    int disk;       /* its number; the first ones are those of the nodes */
+    bool founder;   /* that disk was formatted with itself as the only voter */
+    bool foreign;   /* see founder.c */
+    bool is_told;   /* a foreign node has told that disk its epoch */
+    bool is_misled; /* the last one that did knows both histories */
+    bool spliced;   /* it is foreign, and has fetched from a node that could not tell */
     struct raft_voter_set
         formatted; /* the first voters of that disk; empty: the cluster's, or none */
     struct raft_key key;
@@ -260,8 +261,9 @@ struct sim_event {
     uint64_t id; /* of the message, or the offset flushed */
     uint64_t token;
     bool closed;
-    bool foreign;   /* its sender is */
-    bool is_static; /* its sender knows only the static voters */
+    bool foreign;    /* its sender is */
+    bool is_static;  /* its sender knows only the static voters */
+    bool knows_both; /* the sender is one of the first voters, and has joined a founder */
     struct raft_request request;
     struct raft_response response;
     struct sim_log batches; /* of a fetch response */
