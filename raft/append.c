@@ -309,6 +309,9 @@ void raft_on_fetch_response(struct raft *raft, int32_t from, const struct raft_r
         truncate_diverging(raft, fetch);
         return;
     }
+    if (raft->log_end == 0 && fetch->batch_count > 0) {
+        raft_peers_give_up(&raft->peers); /* another history cannot refuse an empty log's fetch */
+    }
     append_received(raft, fetch);
     /* Never beyond what is here: the rest of what is committed comes with the next fetch. */
     int64_t high_watermark = min_i64(fetch->high_watermark, raft->log_end);

@@ -217,6 +217,37 @@ START_TEST(test_an_empty_disk_learns_the_leader_and_tells_nobody)
 }
 END_TEST
 
+static uint64_t await_fetch(struct core *core, int32_t to)
+{
+    for (int steps = 0; core_sent(core, to, RAFT_RPC_FETCH) == NULL; steps++) {
+        ck_assert_int_lt(steps, 10);
+        core_wait(core);
+    }
+    return core_sent(core, to, RAFT_RPC_FETCH)->id;
+}
+
+/* A founder cannot refuse that fetch, since it shows no history. */
+START_TEST(test_the_response_to_a_fetch_of_an_empty_log_does_not_count_once_it_has_records)
+{
+    struct core core;
+    core_init(&core, 3);
+    core_boot(&core);
+    ck_assert_int_eq(core_ask(&core, begin_request(2, EPOCH))->error, ERR_NONE);
+    core_failed(&core, 2, await_fetch(&core, 2), false);
+    uint64_t search = await_fetch(&core, 3);
+    struct raft_response records = fetch_response(2, EPOCH, -1);
+    records.u.fetch.batches = &(struct raft_batch){.epoch = EPOCH};
+    records.u.fetch.batch_count = 1;
+    core_respond(&core, 2, await_fetch(&core, 2), records);
+    ck_assert_int_eq(raft_log_end(core.raft), 1);
+    struct raft_response late = fetch_response(3, 2 * EPOCH, -1);
+    late.error = ERR_FENCED_LEADER_EPOCH;
+    core_respond(&core, 3, search, late);
+    ck_assert_int_eq(raft_leader(core.raft), 2);
+    core_fini(&core);
+}
+END_TEST
+
 /* Apache Kafka and older releases respond with their epoch. */
 START_TEST(test_the_epoch_of_another_replica_does_not_count)
 {
@@ -257,5 +288,6 @@ RUN_SUITE("foreign", test_a_founder_stops_whoever_speaks_and_whatever_the_epoch,
           test_former_voters_are_not_foreign, test_a_log_that_begins_at_a_snapshot_never_stops,
           test_a_whole_log_checks_fetches_from_before_its_snapshot,
           test_an_empty_disk_learns_the_leader_and_tells_nobody,
+          test_the_response_to_a_fetch_of_an_empty_log_does_not_count_once_it_has_records,
           test_the_epoch_of_another_replica_does_not_count,
           test_a_voter_is_silent_only_when_the_leader_has_waited_for_it)
