@@ -37,7 +37,12 @@ static bool is_synced(const struct sim_world *world, struct raft_key voter,
     if (batch->last_offset < log->start.offset) {
         return true; /* in a snapshot */
     }
-    return batch->last_offset < synced && at < log->count && log->items[at].prefix == batch->prefix;
+    if (batch->last_offset >= synced || at >= log->count) {
+        return false;
+    }
+    /* A spliced log has a founder's beginning: "Two histories" in raft.md. */
+    return alive && node->spliced ? log->items[at].value == batch->value
+                                  : log->items[at].prefix == batch->prefix;
 }
 
 /* The set that decides is the newest in the leader's log. */

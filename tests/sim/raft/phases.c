@@ -22,6 +22,10 @@ static void calm_down(struct sim_world *world)
     swarm->latency_min_us = min_i64(swarm->latency_min_us, swarm->latency_max_us);
     swarm->disk_max_us = min_i64(swarm->disk_max_us, HEALED_DISK_US);
     swarm->disk_min_us = min_i64(swarm->disk_min_us, swarm->disk_max_us);
+    /* The load may have been faster than the fetches, and the backlog must go in a fixed time. */
+    enum { LOAD_IN_A_FETCH_US = 40 * SIM_MS };
+    swarm->fetch_batches_max =
+        (int)max_i64(swarm->fetch_batches_max, LOAD_IN_A_FETCH_US / swarm->append_every_us);
     for (int i = 0; i < world->count; i++) {
         world->nodes[i].paused_us = 0;
         world->nodes[i].slow_disk_us = 0;

@@ -29,13 +29,14 @@ static bool may_join_founder(const struct sim_node *node)
            (node->foreign || !has_record);
 }
 
-/* `lost`: a disk that does not count, or −1. */
+/* `lost`: a disk that does not count, or −1. Nor does a spliced one, which will be emptied. */
 static bool has_majority(const struct sim_world *world, const struct raft_voter_set *set, int lost)
 {
     int alive = 0;
     for (int i = 0; i < set->count; i++) {
+        const struct sim_node *node = &world->nodes[set->voters[i].id];
         alive += sim_is_alive(world, set->voters[i]) && sim_disk_of(set->voters[i]) != lost &&
-                 (lost < 0 || !may_join_founder(&world->nodes[set->voters[i].id]));
+                 !node->spliced && (lost < 0 || !may_join_founder(node));
     }
     return alive * 2 > set->count;
 }
