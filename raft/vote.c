@@ -21,11 +21,12 @@ static bool is_valid(const struct raft *raft, const struct raft_request *request
 
 /* A static voter with an empty log may have lost its disk, and with it records that the candidate
  * lacks. Of an odd number of voters, those with records or those without are a majority. An even
- * number could deadlock, but its majorities share a second voter. */
+ * number could deadlock, but its majorities share a second voter. A candidate that names this
+ * directory has dynamic voters, among which a lost disk is another voter. */
 static bool may_have_forgotten(const struct raft *raft, const struct raft_vote_request *vote)
 {
     return raft->log_end == 0 && vote->last_offset > 0 && raft->voters.count == 0 &&
-           raft_voters(raft)->count % 2 == 1;
+           raft_voters(raft)->count % 2 == 1 && uuid_is_zero(vote->voter.directory_id);
 }
 
 /* The candidate's log ends in a later epoch, or in the same one and is not shorter. */

@@ -24,7 +24,8 @@ static bool has_no_more(const struct sim_node *node, const struct sim_node *cand
     int32_t theirs = last_epoch(candidate->raft);
     /* G-QUORUM: an empty static voter votes only for an empty log. */
     if (raft_log_end(node->raft) == 0 && raft_log_end(candidate->raft) > 0 &&
-        sim_has_static_voters(node) && raft_voters(node->raft)->count % 2 == 1) {
+        sim_has_static_voters(node) && sim_has_static_voters(candidate) &&
+        raft_voters(node->raft)->count % 2 == 1) {
         return false;
     }
     return ours < theirs ||

@@ -50,29 +50,40 @@ START_TEST(test_worse_logs_get_no_vote)
 }
 END_TEST
 
+/* UPGRADED: only the candidate has the record that makes the voters dynamic. */
+enum kind { STATIC, UPGRADED, DYNAMIC };
+
 /* Whether a voter with an empty log elects a log that ends there. */
-static bool empty_voter_elects(int voters, bool is_static, int64_t end)
+static bool empty_voter_elects(int voters, enum kind kind, int64_t end)
 {
     struct core core;
     core_init(&core, voters);
     struct raft_voters_at first = {-1, core.options.static_voters};
     core.boot.voters = &first;
-    core.boot.voters_count = is_static ? 0 : 1;
+    core.boot.voters_count = kind == DYNAMIC ? 1 : 0;
     core_boot(&core);
     int32_t last_epoch = end > 0 ? 4 : 0;
-    bool pre_vote = core_ask(&core, pre_vote_request(2, 5, last_epoch, end))->u.vote.granted;
-    bool vote = core_ask(&core, vote_request(2, 6, last_epoch, end))->u.vote.granted;
-    ck_assert(pre_vote == vote);
+    struct raft_request requests[] = {pre_vote_request(2, 5, last_epoch, end),
+                                      vote_request(2, 6, last_epoch, end)};
+    bool granted[2];
+    for (int i = 0; i < 2; i++) {
+        if (kind == STATIC) {
+            requests[i].u.vote.voter.directory_id = UUID_ZERO;
+        }
+        granted[i] = core_ask(&core, requests[i])->u.vote.granted;
+    }
+    ck_assert(granted[0] == granted[1]);
     core_fini(&core);
-    return vote;
+    return granted[1];
 }
 
 START_TEST(test_empty_static_voter_elects_only_an_empty_log)
 {
     for (int voters = 2; voters <= 5; voters++) {
-        ck_assert(empty_voter_elects(voters, true, 10) == (voters % 2 == 0));
-        ck_assert(empty_voter_elects(voters, true, 0));
-        ck_assert(empty_voter_elects(voters, false, 10));
+        ck_assert(empty_voter_elects(voters, STATIC, 10) == (voters % 2 == 0));
+        ck_assert(empty_voter_elects(voters, STATIC, 0));
+        ck_assert(empty_voter_elects(voters, UPGRADED, 10));
+        ck_assert(empty_voter_elects(voters, DYNAMIC, 10));
     }
 }
 END_TEST
