@@ -295,8 +295,9 @@ def a_migration_stops_no_other_service(site: Site) -> None:
         return [machine.show(unit, "InvocationID") for unit in units]
 
     def append(record: str) -> list[str]:
-        machine.must(f"craft ready --topic kept {server}\n"  # Kafka listens before it knows topics
-                     f"echo {record} | craft produce kept {server}")
+        wait_for(lambda: machine.run(f"craft topic describe kept {server}").returncode == 0,
+                 DEADLINE_S, "the topic")  # Kafka listens before it knows its topics
+        machine.must(f"echo {record} | craft produce kept {server}")
         return machine.must(f"craft consume kept --from-beginning --until-end {server}").split()
 
     start_kafka_on_zookeeper(machine, site.old_jars)
