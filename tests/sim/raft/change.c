@@ -115,9 +115,13 @@ void sim_change(struct sim_world *world)
             ask(node, RAFT_CHANGE_REMOVE, voter);
         }
     } else {
-        struct raft_key voter = world->nodes[sim_draw(world, 0, world->swarm.controllers - 1)].key;
-        if (!world->nodes[voter.id].foreign) {
-            ask(node, RAFT_CHANGE_ADD, voter);
+        const struct sim_node *other =
+            &world->nodes[sim_draw(world, 0, world->swarm.controllers - 1)];
+        /* X-VOTERS-LOSSY: one that knows only static voters can still join a founder. */
+        bool may_join = world->stats.founders > 0 && world->swarm.static_voters &&
+                        sim_log_voters(world, &other->log) == NULL;
+        if (!other->foreign && !may_join) {
+            ask(node, RAFT_CHANGE_ADD, other->key);
         }
     }
 }
