@@ -41,7 +41,9 @@ void sim_note_foreign_word(struct sim_node *node, const struct sim_event *event)
                         event->response.leader_id >= 0 &&
                         node->world->nodes[event->response.leader_id].founder;
     node->is_told = true;
-    node->is_misled = event->knows_both;
+    if (event->knows_both) {
+        node->misled_epoch = event->response.leader_epoch;
+    }
     if (!node->foreign && (is_passed_on || !raft_voters_offset(node->raft, &offset))) {
         node->foreign = true;
         sim_say(node->world, "node %d may have joined the founder", node->index);

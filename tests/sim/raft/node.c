@@ -209,7 +209,8 @@ void sim_node_step(struct sim_node *node, struct raft_event *event, const struct
     bool has_two_leaders =
         e != ERR_NONE && strcmp(node->update.why, "two leaders of one epoch") == 0;
     node->foreign |= has_two_leaders && node->is_told && sim_log_end(&node->log) == 0;
-    if ((e != ERR_NONE && node->foreign) || (has_two_leaders && node->is_misled)) {
+    bool is_misled = has_two_leaders && node->misled_epoch == raft_epoch(node->raft);
+    if ((e != ERR_NONE && node->foreign) || is_misled) {
         sim_foreign_stops(node);
         return;
     }

@@ -175,12 +175,12 @@ struct sim_effect {
 struct sim_node {
     struct sim_world *world;
     int index;
-    int disk;       /* its number; the first ones are those of the nodes */
-    bool founder;   /* that disk was formatted with itself as the only voter */
-    bool foreign;   /* see founder.c */
-    bool is_told;   /* a foreign node has told that disk its epoch */
-    bool is_misled; /* the last one that did knows both histories */
-    bool spliced;   /* it is foreign, and has fetched from a node that could not tell */
+    int disk;             /* its number; the first ones are those of the nodes */
+    bool founder;         /* that disk was formatted with itself as the only voter */
+    bool foreign;         /* see founder.c */
+    bool is_told;         /* a foreign node has told that disk its epoch */
+    int32_t misled_epoch; /* the last that one told it which knows both histories; 0: none */
+    bool spliced;         /* it is foreign, and has fetched from a node that could not tell */
     struct raft_voter_set
         formatted; /* the first voters of that disk; empty: the cluster's, or none */
     struct raft_key key;
