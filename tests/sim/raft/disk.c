@@ -138,7 +138,6 @@ void sim_disk_wipe(struct sim_node *node)
     node->saved = (struct raft_hard_state){0, RAFT_NOBODY, {RAFT_NOBODY, UUID_ZERO}};
     node->snapshot_count = 0;
     node->founder = node->foreign = node->is_told = node->spliced = false;
-    node->misled_epoch = 0;
     node->formatted.count = 0;
     node->disk = world->disks++;
     node->key.directory_id.lo = (uint64_t)node->disk + 1;

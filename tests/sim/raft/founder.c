@@ -13,7 +13,7 @@ void sim_found(struct sim_node *node)
     struct sim_world *world = node->world;
     const struct sim_node *leader = sim_leader(world);
     world->stats.founders++;
-    if (!sim_may_wipe(world, node->disk)) { /* too many voters could join it */
+    if (!sim_may_wipe(world, node->disk) || sim_may_first_voter_join(world)) {
         world->stats.founders--;
         return;
     }
@@ -41,9 +41,6 @@ void sim_note_foreign_word(struct sim_node *node, const struct sim_event *event)
                         event->response.leader_id >= 0 &&
                         node->world->nodes[event->response.leader_id].founder;
     node->is_told = true;
-    if (event->knows_both) {
-        node->misled_epoch = event->response.leader_epoch;
-    }
     if (!node->foreign && (is_passed_on || !raft_voters_offset(node->raft, &offset))) {
         node->foreign = true;
         sim_say(node->world, "node %d may have joined the founder", node->index);
@@ -66,7 +63,7 @@ void sim_foreign_stops(struct sim_node *node)
     if (world->healed) {
         return;
     }
-    if (node->foreign && sim_has_spare_disk(world) && sim_chance(world, 1, 3)) {
+    if (sim_has_spare_disk(world) && sim_chance(world, 1, 3)) {
         sim_disk_wipe(node);
     }
     sim_schedule(world, sim_draw(world, SIM_MS, 3000 * SIM_MS), SIM_EVENT_START, node->index);

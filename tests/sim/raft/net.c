@@ -153,7 +153,6 @@ void sim_net_answer(struct sim_node *from, const struct raft_answer *answer)
         event->response = *response;
         event->foreign = from->foreign;
         event->is_static = sim_has_static_voters(from);
-        event->knows_both = from->foreign && from->disk < world->swarm.voters;
         if (response->rpc == RAFT_RPC_FETCH_SNAPSHOT && response->error == ERR_NONE) {
             sim_snapshot_serve(from, &event->response, &event->piece);
         }

@@ -205,12 +205,10 @@ void sim_node_step(struct sim_node *node, struct raft_event *event, const struct
 {
     event->now_ms = sim_node_ms(node);
     enum err e = raft_step(node->raft, event, &node->update);
-    /* Each history has a leader of that epoch. With an empty log it has believed both. */
-    bool has_two_leaders =
-        e != ERR_NONE && strcmp(node->update.why, "two leaders of one epoch") == 0;
-    node->foreign |= has_two_leaders && node->is_told && sim_log_end(&node->log) == 0;
-    bool is_misled = has_two_leaders && node->misled_epoch == raft_epoch(node->raft);
-    if ((e != ERR_NONE && node->foreign) || is_misled) {
+    /* With an empty log it has believed both histories, and each has a leader of that epoch. */
+    node->foreign |= e != ERR_NONE && node->is_told && sim_log_end(&node->log) == 0 &&
+                     strcmp(node->update.why, "two leaders of one epoch") == 0;
+    if (e != ERR_NONE && node->foreign) {
         sim_foreign_stops(node);
         return;
     }

@@ -29,6 +29,15 @@ static bool may_join_founder(const struct sim_node *node)
            (node->foreign || !has_record);
 }
 
+bool sim_may_first_voter_join(const struct sim_world *world)
+{
+    bool found = false;
+    for (int i = 0; i < world->swarm.voters; i++) {
+        found |= may_join_founder(&world->nodes[i]);
+    }
+    return found;
+}
+
 /* `lost`: a disk that does not count, or −1. Nor does a spliced one, which will be emptied. */
 static bool has_majority(const struct sim_world *world, const struct raft_voter_set *set, int lost)
 {

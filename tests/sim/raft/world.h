@@ -175,12 +175,11 @@ struct sim_effect {
 struct sim_node {
     struct sim_world *world;
     int index;
-    int disk;             /* its number; the first ones are those of the nodes */
-    bool founder;         /* that disk was formatted with itself as the only voter */
-    bool foreign;         /* see founder.c */
-    bool is_told;         /* a foreign node has told that disk its epoch */
-    int32_t misled_epoch; /* the last that one told it which knows both histories; 0: none */
-    bool spliced;         /* it is foreign, and has fetched from a node that could not tell */
+    int disk;     /* its number; the first ones are those of the nodes */
+    bool founder; /* that disk was formatted with itself as the only voter */
+    bool foreign; /* see founder.c */
+    bool is_told; /* a foreign node has told that disk its epoch */
+    bool spliced; /* it is foreign, and has fetched from a node that could not tell */
     struct raft_voter_set
         formatted; /* the first voters of that disk; empty: the cluster's, or none */
     struct raft_key key;
@@ -261,9 +260,8 @@ struct sim_event {
     uint64_t id; /* of the message, or the offset flushed */
     uint64_t token;
     bool closed;
-    bool foreign;    /* its sender is */
-    bool is_static;  /* its sender knows only the static voters */
-    bool knows_both; /* the sender is one of the first voters, and has joined a founder */
+    bool foreign;   /* its sender is */
+    bool is_static; /* its sender knows only the static voters */
     struct raft_request request;
     struct raft_response response;
     struct sim_log batches; /* of a fetch response */
@@ -430,6 +428,9 @@ const struct sim_voters *sim_log_voters(const struct sim_world *world, const str
  * keep a majority. As long as somebody does not know that static voters have become records, a disk
  * that is lost is lost as in a static quorum, which takes the next one for the same replica. */
 bool sim_may_wipe(const struct sim_world *world, int disk);
+
+/* Could one of the first voters join a founder? It would then belong to both histories. */
+bool sim_may_first_voter_join(const struct sim_world *world);
 
 /* Whether a fault may use up a disk. */
 bool sim_has_spare_disk(const struct sim_world *world);
