@@ -1,8 +1,8 @@
 /* TxnOffsetCommit: offsets that wait for the marker of their transaction. */
 #include "tests/unit/broker/test_group_fixture.h"
 
-static int txn_commit_with(struct fix *f, int16_t version, int64_t producer, int32_t partition,
-                           int64_t offset, struct slice metadata)
+static int txn_commit_with(struct fix *f, int64_t producer, int32_t partition, int64_t offset,
+                           struct slice metadata)
 {
     struct wire_txn_offset_commit_request_topics_partitions p;
     wire_init(&wire_msg_txn_offset_commit_request_topics_partitions, &p);
@@ -21,14 +21,14 @@ static int txn_commit_with(struct fix *f, int16_t version, int64_t producer, int
     body.member_id = slice_str("");
     body.topics = &t;
     body.topics_count = 1;
-    const struct wire_txn_offset_commit_response *r = fix_reply(
-        f, fix_send(f, WIRE_API_TXN_OFFSET_COMMIT, version, &body), WIRE_API_TXN_OFFSET_COMMIT);
+    const struct wire_txn_offset_commit_response *r =
+        fix_reply(f, fix_send(f, WIRE_API_TXN_OFFSET_COMMIT, 3, &body), WIRE_API_TXN_OFFSET_COMMIT);
     return r == NULL ? 999 : r->topics[0].partitions[0].error_code;
 }
 
 static int txn_commit(struct fix *f, int64_t producer, int32_t partition, int64_t offset)
 {
-    return txn_commit_with(f, 3, producer, partition, offset, SLICE_NULL);
+    return txn_commit_with(f, producer, partition, offset, SLICE_NULL);
 }
 
 static void end(struct fix *f, int64_t producer, bool commit)
@@ -55,8 +55,18 @@ START_TEST(a_loading_shard_gives_old_versions_an_error_that_they_retry)
 {
     struct fix *f = fix_raw();
     f->shard = group_shard_new(&f->config, NULL);
-    ck_assert_int_eq(txn_commit_with(f, 1, 7, 0, 5, SLICE_NULL), ERR_COORDINATOR_NOT_AVAILABLE);
-    ck_assert_int_eq(txn_commit_with(f, 2, 7, 0, 5, SLICE_NULL), ERR_COORDINATOR_LOAD_IN_PROGRESS);
+    struct wire_txn_offset_commit_request_topics_partitions p = {0};
+    struct wire_txn_offset_commit_request_topics t = {
+        .name = slice_str("t"), .partitions = &p, .partitions_count = 1};
+    struct wire_txn_offset_commit_request body = {
+        .group_id = slice_str("g"), .topics = &t, .topics_count = 1};
+    for (int16_t version = 1; version <= 2; version++) {
+        const struct wire_txn_offset_commit_response *r = fix_reply(
+            f, fix_send(f, WIRE_API_TXN_OFFSET_COMMIT, version, &body), WIRE_API_TXN_OFFSET_COMMIT);
+        ck_assert_int_eq(r->topics[0].partitions[0].error_code,
+                         version < 2 ? ERR_COORDINATOR_NOT_AVAILABLE
+                                     : ERR_COORDINATOR_LOAD_IN_PROGRESS);
+    }
     fix_free(f);
 }
 END_TEST
@@ -138,7 +148,7 @@ START_TEST(a_refused_offset_is_not_pending)
 {
     static const uint8_t much[5000];
     struct fix *f = fix_new();
-    ck_assert_int_eq(txn_commit_with(f, 3, 7, 0, 5, slice_of(much, sizeof much)),
+    ck_assert_int_eq(txn_commit_with(f, 7, 0, 5, slice_of(much, sizeof much)),
                      ERR_OFFSET_METADATA_TOO_LARGE);
     ck_assert_int_eq(fix_fetch(f, "g", "t", 0, true), -1);
     fix_free(f);
