@@ -50,6 +50,8 @@ class Systemctl(socketserver.ThreadingUnixStreamServer):
                 with suppress(BrokenPipeError):  # Ctrl-C has ended the caller
                     self.wfile.write(f"{status} {output}".encode())
         self.units = units
+        # Who makes units on demand replaces this.
+        self.find: Callable[[str], Service | None] = lambda name: units().get(name)
         self.enabled: set[str] = set()
         os.makedirs(directory, exist_ok=True)
         Path(directory, "systemctl").write_text(SCRIPT)
@@ -62,7 +64,7 @@ class Systemctl(socketserver.ThreadingUnixStreamServer):
 
     def respond(self, verb: str, names: list[str], now: bool) -> tuple[int, str]:
         """Returns the exit status and the output."""
-        units = {name: unit for name in names if (unit := self.units().get(name))}
+        units = {name: unit for name in names if (unit := self.find(name))}
         if verb not in VERBS or not names or set(units) != set(names):
             return 1, (f"This systemctl has the verbs {', '.join(VERBS)}, and the units "
                        f"{', '.join(self.units())}.\n")

@@ -55,11 +55,14 @@ START_TEST(a_loading_shard_gives_old_versions_an_error_that_they_retry)
 {
     struct fix *f = fix_raw();
     f->shard = group_shard_new(&f->config, NULL);
-    struct wire_txn_offset_commit_request_topics_partitions p = {0};
+    struct wire_txn_offset_commit_request_topics_partitions p;
+    wire_init(&wire_msg_txn_offset_commit_request_topics_partitions, &p);
     struct wire_txn_offset_commit_request_topics t = {
         .name = slice_str("t"), .partitions = &p, .partitions_count = 1};
-    struct wire_txn_offset_commit_request body = {
-        .group_id = slice_str("g"), .topics = &t, .topics_count = 1};
+    struct wire_txn_offset_commit_request body;
+    wire_init(&wire_msg_txn_offset_commit_request, &body);
+    body.topics = &t;
+    body.topics_count = 1;
     for (int16_t version = 1; version <= 2; version++) {
         const struct wire_txn_offset_commit_response *r = fix_reply(
             f, fix_send(f, WIRE_API_TXN_OFFSET_COMMIT, version, &body), WIRE_API_TXN_OFFSET_COMMIT);
