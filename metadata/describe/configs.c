@@ -58,7 +58,7 @@ static bool shows_default(const struct describing *d, const struct setting *row)
 static struct slice shown(const struct setting *row, const char *value)
 {
     /* A password is never told, not even that it is empty. */
-    return row->type == SETTINGS_PASSWORD ? SLICE_NULL : slice_str(value);
+    return settings_is_secret(row, value) ? SLICE_NULL : slice_str(value);
 }
 
 /* The default of all brokers knows nothing of any one broker. */
@@ -125,7 +125,7 @@ static void add_config(const struct describing *d, const struct setting *row,
     config->read_only = row->mode == SETTINGS_READ_ONLY;
     config->config_source = (int8_t)effective->source;
     config->is_default = d->version == 0 && effective->source == SETTINGS_SOURCE_DEFAULT;
-    config->is_sensitive = row->type == SETTINGS_PASSWORD;
+    config->is_sensitive = settings_is_secret(row, effective->value);
     config->config_type = (int8_t)row->type;
     if (d->request->include_documentation) {
         config->documentation = documentation_of(d, row);

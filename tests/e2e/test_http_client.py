@@ -249,6 +249,23 @@ def no_message_repeats_the_password_or_the_query_of_a_url() -> None:
 
 
 @case
+def a_url_with_a_password_or_a_query_is_described_as_sensitive() -> None:
+    name, plain = "sasl.oauthbearer.token.endpoint.url", "https://localhost/token"
+    own = {f"listener.name.client.{name}": "https://localhost/token?key=sesame",
+           f"listener.name.other.{name}": plain}
+    node = broker("described-urls")
+    node.settings |= {name: "https://user:sesame@localhost/token", **own}
+    with node:
+        response = node.broker("admin").call("DescribeConfigs", 4, IncludeSynonyms=True, Resources=[
+            {"ResourceType": 4, "ResourceName": str(node.settings["node.id"]),
+             "ConfigurationKeys": [name, *own]}])
+    assert "sesame" not in str(response), response
+    configs = {config["Name"]: config for config in response["Results"][0]["Configs"]}
+    assert [(configs[key]["Value"], configs[key]["IsSensitive"]) for key in [name, *own]] == [
+        (None, True), (None, True), (plain, False)]
+
+
+@case
 def the_doctor_warns_while_the_keys_cannot_be_read() -> None:
     def warns() -> bool:
         return "cannot read the keys of the OAuth issuer" in console_client.craft(node, "doctor")
