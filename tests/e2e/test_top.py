@@ -131,6 +131,17 @@ def waiting_is_no_load_but_throttling_shows(cluster: Cluster) -> None:
 
 
 @case
+def a_client_cannot_hide_behind_the_name_of_the_controllers_probe(cluster: Cluster) -> None:
+    name = "controller-reach"
+    with Connection("127.0.0.1", cluster.port("broker-1")) as client, \
+            dial(cluster, 1, "operator") as operator:
+        client.call("ApiVersions", 0, client_id=name)
+        assert name not in rows_of(operator)
+        client.call("ListGroups", 0, client_id=name)
+        assert rows_of(operator)[name]["Requests"] == 1
+
+
+@case
 def names_stay_text(cluster: Cluster) -> None:
     name = '\x1b[2J\x9b"\n\u202e<b>' + "x" * 1000
     shown = '?[2J??"????<b>' + "x" * 86

@@ -13,6 +13,7 @@ struct connection {
     struct net_conn *conn;
     struct daemon_client *client; /* NULL: it has not authenticated */
     int64_t muted_until_ms;
+    bool is_probe; /* its last request was that of controller/liveness/reach.h */
     size_t id_len;
     uint8_t id[DAEMON_REFUSED_TEXT_MAX]; /* the last request's client id */
     struct daemon_library library;
@@ -76,11 +77,10 @@ static void release(struct daemon_clients *clients, struct daemon_client *client
 }
 
 /* Any client can take these names. So the row of nodes keeps the principal, which it cannot. */
-static bool is_node(const char *id, const struct daemon_library *library)
+static bool is_node(const struct connection *c, const char *id)
 {
-    return strcmp(id, "controller-reach") == 0 ||
-           (strcmp(library->name, "craft") == 0 &&
-            (text_begins(slice_str(id), "broker-") || strcmp(id, "craft-health") == 0));
+    return c->is_probe || (strcmp(c->library.name, "craft") == 0 &&
+                           (text_begins(slice_str(id), "broker-") || strcmp(id, "craft-health") == 0));
 }
 
 /* Moves the connection to the row that has its present names. */
@@ -92,7 +92,7 @@ static void assign(struct connection *c)
     const char *own[] = {principal, id, net_conn_peer_host(c->conn), c->library.name,
                          c->library.version};
     const char *nodes[] = {principal, "(nodes)", "", "craft", "unknown"};
-    const char *const *names = is_node(id, &c->library) ? nodes : own;
+    const char *const *names = is_node(c, id) ? nodes : own;
     struct daemon_client *client = row_of(&c->clients->rows, names, SIZE_MAX);
     if (client->principal == NULL) {
         const char *user[] = {names == own ? principal : nodes[CLIENT_ID], "", "", "", ""};
@@ -158,6 +158,10 @@ void daemon_clients_see(struct daemon_clients *clients, const struct net_request
         c->id_len = len;
         is_new = true;
     }
+    bool is_probe = h->api_key == WIRE_API_API_VERSIONS && h->api_version == 0 &&
+                    slice_eq_str(h->client_id, "controller-reach");
+    is_new |= is_probe != c->is_probe;
+    c->is_probe = is_probe;
     if (is_new || c->client == NULL) {
         if (!net_conn_is_authenticated(req->conn)) {
             return;
