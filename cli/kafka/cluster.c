@@ -196,16 +196,16 @@ static void api_versions(struct cli *cli)
     print_versions(cli, describe(cli, false));
 }
 
-/* Uses Metadata, which every release serves. Health checks rely on the wait for a broker. */
+/* Uses Metadata, which every release serves. Health checks rely on the wait for a broker. If all
+ * brokers are fenced, a response may list them, but it names no controller. */
 static void broker_api_versions(struct cli *cli)
 {
-    do {
-        cluster_ask_brokers(cli);
-    } while (cli->metadata->brokers_count == 0 && client_retry(cli, ERR_TIMED_OUT));
-    struct wire_describe_cluster_response brokers = {.brokers_count = cli->metadata->brokers_count};
-    if (brokers.brokers_count == 0) {
-        cli_fail(cli, "The cluster has no broker that is ready.");
+    for (cluster_ask_brokers(cli); cli->metadata->controller_id < 0; cluster_ask_brokers(cli)) {
+        if (!client_retry(cli, ERR_TIMED_OUT)) {
+            cli_fail(cli, "The cluster has no broker that is ready.");
+        }
     }
+    struct wire_describe_cluster_response brokers = {.brokers_count = cli->metadata->brokers_count};
     brokers.brokers = ARENA_ARRAY(&cli->arena, (size_t)brokers.brokers_count, NODE);
     for (int32_t i = 0; i < brokers.brokers_count; i++) {
         const struct wire_metadata_response_brokers *broker = &cli->metadata->brokers[i];
