@@ -2,6 +2,7 @@
  * time, and a cursor to where the next request goes on. */
 #include <stdlib.h>
 
+#include "base/grow.h"
 #include "broker/api/operations.h"
 #include "broker/api/query.h"
 #include "broker/api/topic_view.h"
@@ -9,7 +10,6 @@
 
 #define TOPIC struct wire_describe_topic_partitions_response_topics
 #define PARTITION struct wire_describe_topic_partitions_response_topics_partitions
-#define CURSOR struct wire_describe_topic_partitions_response_next_cursor
 
 struct describing {
     struct daemon_query *query;
@@ -18,7 +18,6 @@ struct describing {
     struct slice from_topic; /* of the cursor; empty: from the beginning */
     int32_t from_partition;
     int32_t room; /* partitions that still fit */
-    int32_t topics_cap;
     struct wire_describe_topic_partitions_response *out;
 };
 
@@ -41,16 +40,9 @@ static void fill_partition(struct describing *d, const struct metadata_partition
 /* The array grows: how many topics fit depends on their partitions. */
 static TOPIC *add_topic(struct describing *d, struct slice name)
 {
-    if (d->out->topics_count == d->topics_cap) {
-        d->topics_cap = d->topics_cap == 0 ? 16 : 2 * d->topics_cap;
-        TOPIC *more = wire_new_array(&wire_msg_describe_topic_partitions_response_topics,
-                                     d->req->arena, d->topics_cap);
-        if (d->out->topics_count > 0) {
-            memcpy(more, d->out->topics, (size_t)d->out->topics_count * sizeof *more);
-        }
-        d->out->topics = more;
-    }
+    d->out->topics = GROW(d->req->arena, d->out->topics, d->out->topics_count);
     TOPIC *topic = &d->out->topics[d->out->topics_count++];
+    wire_init(&wire_msg_describe_topic_partitions_response_topics, topic);
     topic->name = name;
     topic->topic_authorized_operations = OPERATIONS_TOPIC;
     return topic;

@@ -1,4 +1,5 @@
 /* DescribeTransactions and ListTransactions (KIP-664): what the coordinators here know. */
+#include "base/grow.h"
 #include "broker/api/api.h"
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/matcher.h"
@@ -69,7 +70,6 @@ struct listing {
     struct arena *arena;
     struct map producer_ids; /* empty: every producer */
     int64_t now_ms;
-    int32_t room;
 };
 
 static bool is_state(struct slice name)
@@ -118,15 +118,7 @@ static bool is_wanted(const struct listing *l, const struct txn_info *info)
 static void add(struct listing *l, const struct txn_info *info)
 {
     struct wire_list_transactions_response *response = l->response;
-    if (response->transaction_states_count == l->room) {
-        int32_t room = 2 * l->room + 16;
-        LISTED *states = ARENA_ARRAY(l->arena, (size_t)room, LISTED);
-        for (int32_t i = 0; i < l->room; i++) {
-            states[i] = response->transaction_states[i];
-        }
-        response->transaction_states = states;
-        l->room = room;
-    }
+    response->transaction_states = GROW(l->arena, response->transaction_states, response->transaction_states_count);
     response->transaction_states[response->transaction_states_count++] =
         (LISTED){.transactional_id = info->id,
                  .producer_id = info->producer_id,

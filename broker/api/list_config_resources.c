@@ -4,6 +4,7 @@
  *
  * That type, 102, lists the topics that set min.insync.replicas, flush.messages or unclean
  * elections themselves, for `craft topic list`. */
+#include "base/grow.h"
 #include "broker/api/api.h"
 #include "health/exposure.h"
 #include "proto/kafka/wire.h"
@@ -14,21 +15,11 @@ struct listing {
     const struct broker *broker;
     struct arena *arena;
     struct wire_list_config_resources_response *out;
-    int32_t cap;
 };
 
 static void add(struct listing *l, int8_t type, struct slice name)
 {
-    if (l->out->config_resources_count == l->cap) {
-        l->cap = l->cap == 0 ? 16 : 2 * l->cap;
-        struct wire_list_config_resources_response_config_resources *more = wire_new_array(
-            &wire_msg_list_config_resources_response_config_resources, l->arena, l->cap);
-        if (l->out->config_resources_count > 0) {
-            memcpy(more, l->out->config_resources,
-                   (size_t)l->out->config_resources_count * sizeof *more);
-        }
-        l->out->config_resources = more;
-    }
+    l->out->config_resources = GROW(l->arena, l->out->config_resources, l->out->config_resources_count);
     l->out->config_resources[l->out->config_resources_count++] =
         (struct wire_list_config_resources_response_config_resources){name, type};
 }

@@ -19,19 +19,10 @@ static struct slice host_key(const struct address_text *host)
     return slice_str(host->text);
 }
 
-static void free_counts(struct map *counts)
-{
-    size_t at = 0;
-    for (void *ip = map_next(counts, &at); ip != NULL; ip = map_next(counts, &at)) {
-        mem_free(ip);
-    }
-    map_fini(counts);
-}
-
 void conn_limits_fini(struct conn_limits *conn_limits)
 {
-    free_counts(&conn_limits->overrides);
-    free_counts(&conn_limits->per_ip);
+    map_free_values(&conn_limits->overrides);
+    map_free_values(&conn_limits->per_ip);
     mem_free(conn_limits->overrides_text);
     mem_free(conn_limits->wanted_text);
     conn_limits->overrides_text = conn_limits->wanted_text = NULL;
@@ -110,7 +101,7 @@ struct conn_limits_overrides conn_limits_look_up(const char *text)
 
 void conn_limits_overrides_fini(struct conn_limits_overrides *found)
 {
-    free_counts(&found->counts);
+    map_free_values(&found->counts);
 }
 
 void conn_limits_looked_up(struct conn_limits *conn_limits, const char *text,
@@ -120,7 +111,7 @@ void conn_limits_looked_up(struct conn_limits *conn_limits, const char *text,
         conn_limits_overrides_fini(found);
         return;
     }
-    free_counts(&conn_limits->overrides);
+    map_free_values(&conn_limits->overrides);
     mem_free(conn_limits->overrides_text);
     conn_limits->overrides = found->counts;
     conn_limits->overrides_text = conn_limits->wanted_text;
