@@ -26,38 +26,15 @@ static bool begins_topic(const struct share_request *request, size_t i)
     return i == 0 || !uuid_eq(request->results[i - 1]->topic_id, request->results[i]->topic_id);
 }
 
-static struct wire_share_leader leader_of(const struct share_result *result,
-                                          struct broker_hinted *hinted)
+static struct wire_leader_hint leader_of(const struct share_result *result,
+                                         struct wire_leader_endpoint **endpoints, int32_t *count)
 {
     const struct share_request *request = result->request;
     enum err e = result->error != ERR_NONE ? result->error : result->ack.error;
-    struct broker_leader_hint hint =
+    struct wire_leader_hint hint =
         broker_leader_hint(request->broker, result->topic_id, result->index, e);
-    if (hint.leader_id >= 0) {
-        broker_hinted_add(hinted, &request->req->arena, hint.leader_id);
-    }
-    return (struct wire_share_leader){.leader_id = hint.leader_id,
-                                      .leader_epoch = hint.leader_epoch};
-}
-
-static struct wire_share_endpoint *endpoints_of(const struct share_request *request,
-                                                const struct broker_hinted *hinted, int32_t *count)
-{
-    struct slice listener = slice_str(net_conn_listener(request->req->conn));
-    struct wire_share_endpoint *all =
-        ARENA_ARRAY(&request->req->arena, (size_t)hinted->count, struct wire_share_endpoint);
-    for (int i = 0; i < hinted->count; i++) {
-        const struct metadata_endpoint *endpoint =
-            broker_endpoint(request->broker, hinted->ids[i], listener);
-        if (endpoint != NULL) {
-            all[(*count)++] = (struct wire_share_endpoint){
-                .node_id = hinted->ids[i],
-                .host = endpoint->host,
-                .port = endpoint->port,
-                .rack = metadata_broker(request->broker->image, hinted->ids[i])->rack};
-        }
-    }
-    return all;
+    broker_add_endpoint(request->broker, request->req, hint.leader_id, endpoints, count);
+    return hint;
 }
 
 static void fill_fetched(const struct share_result *result, FETCHED *out)
@@ -84,7 +61,6 @@ static void fill_fetched(const struct share_result *result, FETCHED *out)
 static void respond_to_fetch(struct share_request *request)
 {
     struct arena *arena = &request->req->arena;
-    struct broker_hinted hinted = {0};
     struct wire_share_fetch_response response = {.throttle_time_ms = request->throttle_ms,
                                                  .error_code = err_wire(request->error),
                                                  .error_message = text_of(request->why),
@@ -102,12 +78,11 @@ static void respond_to_fetch(struct share_request *request)
         }
         response.responses[response.responses_count - 1].partitions_count++;
         fill_fetched(result, &partitions[i]);
-        partitions[i].current_leader = leader_of(result, &hinted);
+        partitions[i].current_leader = leader_of(result, &response.node_endpoints, &response.node_endpoints_count);
         if (result->piece.length > 0) {
             file_count += fetch_take_ranges(&result->piece, files + file_count);
         }
     }
-    response.node_endpoints = endpoints_of(request, &hinted, &response.node_endpoints_count);
     buf_fini(&request->ranges);
     net_reply_files(request->req, &response, files, file_count);
 }
@@ -115,7 +90,6 @@ static void respond_to_fetch(struct share_request *request)
 static void respond_to_acknowledge(struct share_request *request)
 {
     struct arena *arena = &request->req->arena;
-    struct broker_hinted hinted = {0};
     struct wire_share_acknowledge_response response = {.error_code = err_wire(request->error),
                                                        .error_message = text_of(request->why),
                                                        .acquisition_lock_timeout_ms =
@@ -132,9 +106,8 @@ static void respond_to_acknowledge(struct share_request *request)
         partitions[i] = (ACKED){.partition_index = result->index,
                                 .error_code = err_wire(result->ack.error),
                                 .error_message = text_of(result->ack.why),
-                                .current_leader = leader_of(result, &hinted)};
+                                .current_leader = leader_of(result, &response.node_endpoints, &response.node_endpoints_count)};
     }
-    response.node_endpoints = endpoints_of(request, &hinted, &response.node_endpoints_count);
     net_reply(request->req, &response);
 }
 

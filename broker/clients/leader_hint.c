@@ -1,10 +1,12 @@
 /* New leaders told along with errors. */
 #include "broker/clients/leader_hint.h"
 
-struct broker_leader_hint broker_leader_hint(const struct broker *broker, struct uuid topic_id,
-                                             int32_t index, enum err error)
+#include "base/grow.h"
+
+struct wire_leader_hint broker_leader_hint(const struct broker *broker, struct uuid topic_id,
+                                           int32_t index, enum err error)
 {
-    struct broker_leader_hint none = {-1, -1};
+    struct wire_leader_hint none = {-1, -1};
     if (error != ERR_NOT_LEADER_OR_FOLLOWER && error != ERR_FENCED_LEADER_EPOCH) {
         return none;
     }
@@ -16,24 +18,26 @@ struct broker_leader_hint broker_leader_hint(const struct broker *broker, struct
     if (p->leader < 0 || p->leader == broker->id) {
         return none;
     }
-    return (struct broker_leader_hint){p->leader, p->leader_epoch};
+    return (struct wire_leader_hint){p->leader, p->leader_epoch};
 }
 
-void broker_hinted_add(struct broker_hinted *hinted, struct arena *arena, int32_t leader_id)
+void broker_add_endpoint(const struct broker *broker, struct net_request *req, int32_t leader_id,
+                         struct wire_leader_endpoint **list, int32_t *count)
 {
-    for (int i = 0; i < hinted->count; i++) {
-        if (hinted->ids[i] == leader_id) {
+    ASSERT(*count >= 0);
+    if (leader_id < 0) {
+        return;
+    }
+    for (int32_t i = 0; i < *count; i++) {
+        if ((*list)[i].node_id == leader_id) {
             return;
         }
     }
-    if (hinted->count == hinted->max) {
-        int max = hinted->max == 0 ? 4 : hinted->max * 2;
-        int32_t *ids = arena_array(arena, (size_t)max, sizeof *ids);
-        if (hinted->count > 0) {
-            memcpy(ids, hinted->ids, (size_t)hinted->count * sizeof *ids);
-        }
-        hinted->ids = ids;
-        hinted->max = max;
+    const struct metadata_endpoint *at =
+        broker_endpoint(broker, leader_id, slice_str(net_conn_listener(req->conn)));
+    if (at != NULL) {
+        *list = GROW(&req->arena, *list, *count);
+        (*list)[(*count)++] = (struct wire_leader_endpoint){
+            leader_id, at->host, at->port, metadata_broker(broker->image, leader_id)->rack};
     }
-    hinted->ids[hinted->count++] = leader_id;
 }

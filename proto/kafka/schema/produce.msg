@@ -25,11 +25,11 @@ response 0-13 flexible 9+
                 BatchIndex int32
                 BatchIndexErrorMessage string nullable default null
             ErrorMessage string 8+ nullable default null ignorable
-            CurrentLeader struct 10+ tag 0
+            CurrentLeader struct 10+ tag 0 as LeaderHint
                 LeaderId int32 default -1
                 LeaderEpoch int32 default -1
     ThrottleTimeMs int32 1+ ignorable
-    NodeEndpoints []struct 10+ tag 0
+    NodeEndpoints []struct 10+ tag 0 as LeaderEndpoint
         NodeId int32
         Host string
         Port int32

@@ -25,10 +25,10 @@ response 1-2 flexible 0+
             PartitionIndex int32
             ErrorCode int16
             ErrorMessage string nullable default null
-            CurrentLeader struct as ShareLeader
+            CurrentLeader struct as LeaderHint
                 LeaderId int32
                 LeaderEpoch int32
-    NodeEndpoints []struct as ShareEndpoint
+    NodeEndpoints []struct as LeaderEndpoint
         NodeId int32
         Host string
         Port int32

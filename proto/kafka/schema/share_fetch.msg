@@ -36,7 +36,7 @@ response 1-2 flexible 0+
             ErrorMessage string nullable default null
             AcknowledgeErrorCode int16
             AcknowledgeErrorMessage string nullable default null
-            CurrentLeader struct as ShareLeader
+            CurrentLeader struct as LeaderHint
                 LeaderId int32
                 LeaderEpoch int32
             Records records
@@ -44,7 +44,7 @@ response 1-2 flexible 0+
                 FirstOffset int64
                 LastOffset int64
                 DeliveryCount int16
-    NodeEndpoints []struct as ShareEndpoint
+    NodeEndpoints []struct as LeaderEndpoint
         NodeId int32
         Host string
         Port int32
