@@ -5,14 +5,6 @@
 
 enum { ADD_VERSION_FENCED = 2, ADD_VERSION_BATCHED = 4 };
 
-#define V3_TOPIC struct wire_add_partitions_to_txn_request_v3_and_below_topics
-#define V3_RESULT struct wire_add_partitions_to_txn_response_results_by_topic_v3_and_below
-#define V3_PARTITION \
-    struct wire_add_partitions_to_txn_response_results_by_topic_v3_and_below_results_by_partition
-#define TOPIC struct wire_add_partitions_to_txn_request_transactions_topics
-#define RESULT struct wire_add_partitions_to_txn_response_results_by_transaction
-#define TOPIC_RESULT struct wire_add_partitions_to_txn_response_results_by_transaction_topic_results
-
 struct adding;
 
 /* One transaction of the request, its partitions in the order in which they were named. */
@@ -22,9 +14,8 @@ struct added {
     struct txn_partition *partitions;
     enum err *errors;
     size_t count;
-    void (*fill)(struct added *added);
-    void *result; /* where `fill` puts it */
-    const void *named;
+    struct wire_txn_topic_result *results; /* they get the errors */
+    int32_t results_count;
 };
 
 struct adding {
@@ -49,11 +40,22 @@ static void set_all(struct added *added, enum err e)
     }
 }
 
+static void fill(const struct added *added)
+{
+    const enum err *error = added->errors;
+    for (int32_t t = 0; t < added->results_count; t++) {
+        for (int32_t i = 0; i < added->results[t].results_by_partition_count; i++) {
+            added->results[t].results_by_partition[i].partition_error_code = err_wire(*error++);
+        }
+    }
+    ASSERT(error == added->errors + added->count);
+}
+
 static void reply(struct txn_token *token, const struct txn_reply *reply)
 {
     struct added *added = container_of(token, struct added, token);
     set_all(added, txn_client_error(added->adding->req, reply->error, ADD_VERSION_FENCED));
-    added->fill(added);
+    fill(added);
     answered(added->adding);
 }
 
@@ -90,7 +92,7 @@ static void add(struct added *added, struct txn_request *request)
         added->adding->waiting++;
         broker_txns_add(txns, request);
     } else {
-        added->fill(added);
+        fill(added);
     }
 }
 
@@ -100,7 +102,7 @@ static void confirmed(struct txn_token *token, const struct txn_reply *reply)
     if (reply->error != ERR_NONE) {
         set_all(added, reply->error);
     }
-    added->fill(added);
+    fill(added);
     answered(added->adding);
 }
 
@@ -122,7 +124,7 @@ static void ask(struct added *added, struct txn_request *request)
             return;
         }
     }
-    added->fill(added);
+    fill(added);
 }
 
 /* One entry of a query for hanging transactions; coordinator/txn_hanging.h has the format. */
@@ -145,62 +147,45 @@ static void ask_by_producer(struct added *added, struct txn_request *request)
     if (e == ERR_NONE && !txn_shard_owes_marker(shard, request->producer_id, added->partitions)) {
         set_all(added, ERR_UNKNOWN_PRODUCER_ID);
     }
-    added->fill(added);
+    fill(added);
 }
 
-static struct added *added_new(struct adding *adding, size_t count)
+/* Lists the partitions of one transaction, and prepares their results. */
+static struct added *added_new(struct adding *adding, const struct wire_txn_topic *topics,
+                               int32_t topics_count)
 {
     struct arena *arena = &adding->req->arena;
+    size_t count = 0;
+    for (int32_t t = 0; t < topics_count; t++) {
+        count += (size_t)topics[t].partitions_count;
+    }
     struct added *added = ARENA_NEW(arena, struct added);
     added->adding = adding;
     added->partitions = ARENA_ARRAY(arena, count, struct txn_partition);
     added->errors = ARENA_ARRAY(arena, count, enum err);
-    return added;
-}
-
-/* ---- up to version 3 ---- */
-
-static void fill_v3(struct added *added)
-{
-    const struct wire_add_partitions_to_txn_request *request = added->named;
-    struct wire_add_partitions_to_txn_response *response = added->result;
-    struct arena *arena = &added->adding->req->arena;
-    int32_t count = request->v3_and_below_topics_count;
-    size_t k = 0;
-    response->results_by_topic_v3_and_below = ARENA_ARRAY(arena, (size_t)count, V3_RESULT);
-    response->results_by_topic_v3_and_below_count = count;
-    for (int32_t t = 0; t < count; t++) {
-        const V3_TOPIC *topic = &request->v3_and_below_topics[t];
-        V3_RESULT *out = &response->results_by_topic_v3_and_below[t];
-        out->name = topic->name;
-        out->results_by_partition =
-            ARENA_ARRAY(arena, (size_t)topic->partitions_count, V3_PARTITION);
-        out->results_by_partition_count = topic->partitions_count;
+    added->results = ARENA_ARRAY(arena, (size_t)topics_count, struct wire_txn_topic_result);
+    added->results_count = topics_count;
+    for (int32_t t = 0; t < topics_count; t++) {
+        const struct wire_txn_topic *topic = &topics[t];
+        struct wire_txn_partition_result *out =
+            ARENA_ARRAY(arena, (size_t)topic->partitions_count, struct wire_txn_partition_result);
+        added->results[t] = (struct wire_txn_topic_result){topic->name, out, topic->partitions_count};
         for (int32_t i = 0; i < topic->partitions_count; i++) {
-            out->results_by_partition[i].partition_index = topic->partitions[i];
-            out->results_by_partition[i].partition_error_code = err_wire(added->errors[k++]);
+            out[i].partition_index = topic->partitions[i];
+            added->partitions[added->count++] =
+                (struct txn_partition){topic->name, topic->partitions[i]};
         }
     }
+    return added;
 }
 
 static void add_v3(struct adding *adding)
 {
     const struct wire_add_partitions_to_txn_request *request = adding->req->body;
-    size_t count = 0;
-    for (int32_t t = 0; t < request->v3_and_below_topics_count; t++) {
-        count += (size_t)request->v3_and_below_topics[t].partitions_count;
-    }
-    struct added *added = added_new(adding, count);
-    for (int32_t t = 0; t < request->v3_and_below_topics_count; t++) {
-        const V3_TOPIC *topic = &request->v3_and_below_topics[t];
-        for (int32_t i = 0; i < topic->partitions_count; i++) {
-            added->partitions[added->count++] =
-                (struct txn_partition){topic->name, topic->partitions[i]};
-        }
-    }
-    added->fill = fill_v3;
-    added->named = request;
-    added->result = &adding->response;
+    struct added *added =
+        added_new(adding, request->v3_and_below_topics, request->v3_and_below_topics_count);
+    adding->response.results_by_topic_v3_and_below = added->results;
+    adding->response.results_by_topic_v3_and_below_count = added->results_count;
     struct txn_request wanted = {.id = request->v3_and_below_transactional_id,
                                  .producer_id = request->v3_and_below_producer_id,
                                  .producer_epoch = request->v3_and_below_producer_epoch,
@@ -208,54 +193,19 @@ static void add_v3(struct adding *adding)
     add(added, &wanted);
 }
 
-/* ---- from version 4 ---- */
-
-static void fill_batched(struct added *added)
-{
-    const struct wire_add_partitions_to_txn_request_transactions *txn = added->named;
-    RESULT *result = added->result;
-    struct arena *arena = &added->adding->req->arena;
-    size_t k = 0;
-    result->transactional_id = txn->transactional_id;
-    result->topic_results = ARENA_ARRAY(arena, (size_t)txn->topics_count, TOPIC_RESULT);
-    result->topic_results_count = txn->topics_count;
-    for (int32_t t = 0; t < txn->topics_count; t++) {
-        const TOPIC *topic = &txn->topics[t];
-        TOPIC_RESULT *out = &result->topic_results[t];
-        out->name = topic->name;
-        out->results_by_partition = arena_array(arena, (size_t)topic->partitions_count,
-                                                sizeof out->results_by_partition[0]);
-        out->results_by_partition_count = topic->partitions_count;
-        for (int32_t i = 0; i < topic->partitions_count; i++) {
-            out->results_by_partition[i].partition_index = topic->partitions[i];
-            out->results_by_partition[i].partition_error_code = err_wire(added->errors[k++]);
-        }
-    }
-}
-
 static void add_batched(struct adding *adding,
                         const struct wire_add_partitions_to_txn_request_transactions *txn,
-                        RESULT *result)
+                        struct wire_add_partitions_to_txn_response_results_by_transaction *result)
 {
-    size_t count = 0;
-    for (int32_t t = 0; t < txn->topics_count; t++) {
-        count += (size_t)txn->topics[t].partitions_count;
-    }
-    struct added *added = added_new(adding, count);
-    for (int32_t t = 0; t < txn->topics_count; t++) {
-        for (int32_t i = 0; i < txn->topics[t].partitions_count; i++) {
-            added->partitions[added->count++] =
-                (struct txn_partition){txn->topics[t].name, txn->topics[t].partitions[i]};
-        }
-    }
-    added->fill = fill_batched;
-    added->named = txn;
-    added->result = result;
+    struct added *added = added_new(adding, txn->topics, txn->topics_count);
+    result->transactional_id = txn->transactional_id;
+    result->topic_results = added->results;
+    result->topic_results_count = added->results_count;
     struct txn_request wanted = {.id = txn->transactional_id,
                                  .producer_id = txn->producer_id,
                                  .producer_epoch = txn->producer_epoch,
                                  .v2 = true};
-    if (txn->verify_only && wanted.id.len == 0 && count == 1) {
+    if (txn->verify_only && wanted.id.len == 0 && added->count == 1) {
         ask_by_producer(added, &wanted);
     } else if (txn->verify_only) {
         ask(added, &wanted);

@@ -6,13 +6,13 @@ request 0-5 flexible 3+
         ProducerId int64
         ProducerEpoch int16
         VerifyOnly bool
-        Topics []struct
+        Topics []struct as TxnTopic
             Name string
             Partitions []int32
     V3AndBelowTransactionalId string 0-3
     V3AndBelowProducerId int64 0-3
     V3AndBelowProducerEpoch int16 0-3
-    V3AndBelowTopics []struct 0-3
+    V3AndBelowTopics []struct 0-3 as TxnTopic
         Name string
         Partitions []int32
 
@@ -21,13 +21,13 @@ response 0-5 flexible 3+
     ErrorCode int16 4+ ignorable
     ResultsByTransaction []struct 4+
         TransactionalId string
-        TopicResults []struct
+        TopicResults []struct as TxnTopicResult
             Name string
-            ResultsByPartition []struct
+            ResultsByPartition []struct as TxnPartitionResult
                 PartitionIndex int32
                 PartitionErrorCode int16
-    ResultsByTopicV3AndBelow []struct 0-3
+    ResultsByTopicV3AndBelow []struct 0-3 as TxnTopicResult
         Name string
-        ResultsByPartition []struct
+        ResultsByPartition []struct as TxnPartitionResult
             PartitionIndex int32
             PartitionErrorCode int16

@@ -21,7 +21,7 @@ START_TEST(results_come_in_any_order_and_may_be_missing)
         partitions[i] = (struct txn_partition){.topic = slice_str(names[i % 2]), .index = i / 2};
         ask.errors[i] = ERR_COORDINATOR_NOT_AVAILABLE;
     }
-    struct wire_add_partitions_to_txn_response_results_by_transaction_topic_results topics[2];
+    struct wire_txn_topic_result topics[2];
     for (int t = 0; t < 2; t++) {
         int32_t count = MANY / 2 - 1; /* descending, and without partition 0 */
         topics[t].name = slice_str(names[1 - t]);
