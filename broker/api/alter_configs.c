@@ -29,8 +29,9 @@ static void on_tried(void *arg, struct daemon_alter *alter)
 }
 
 /* The controller refuses a client that may not; it learns nothing of this broker's files. */
-static void alter(struct broker *broker, struct net_request *req)
+void broker_api_alter_configs(void *arg, struct net_request *req)
 {
+    struct broker *broker = arg;
     struct acl_question question = {METADATA_OPERATION_ALTER_CONFIGS, METADATA_RESOURCE_CLUSTER,
                                     slice_str(METADATA_CLUSTER_NAME)};
     if (!broker_permits(broker, req, &question, false)) {
@@ -44,14 +45,4 @@ static void alter(struct broker *broker, struct net_request *req)
                                                                     .body = req->body,
                                                                     .done = on_tried,
                                                                     .arg = a});
-}
-
-void broker_api_alter_configs(void *arg, struct net_request *req)
-{
-    alter(arg, req);
-}
-
-void broker_api_incremental_alter_configs(void *arg, struct net_request *req)
-{
-    alter(arg, req);
 }

@@ -35,7 +35,6 @@ void broker_api_init_producer_id(void *broker, struct net_request *req);
 /* CreateTopics, DeleteTopics, CreatePartitions, …: to the controller. */
 void broker_api_forward(void *broker, struct net_request *req);
 void broker_api_alter_configs(void *broker, struct net_request *req);
-void broker_api_incremental_alter_configs(void *broker, struct net_request *req);
 
 /* Users of SCRAM and delegation tokens. */
 void broker_api_describe_user_scram_credentials(void *broker, struct net_request *req);
