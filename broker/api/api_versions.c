@@ -24,7 +24,7 @@ static bool is_for_controller(const struct broker *broker, int16_t api)
 {
     return api == WIRE_API_DESCRIBE_QUORUM || api == WIRE_API_CREATE_DELEGATION_TOKEN ||
            api == WIRE_API_RENEW_DELEGATION_TOKEN || api == WIRE_API_EXPIRE_DELEGATION_TOKEN ||
-           broker->door->guard.elsewhere(api);
+           broker->door->guard.elsewhere[wire_api_slot(api)];
 }
 
 /* A client then builds what the controller answers in a version that it has (KIP-590). */

@@ -351,7 +351,7 @@ enum acl_verdict acl_guard_enter(struct acl_guard *guard, struct acl_request *r,
                                  struct acl_pass **pass, const void **answer)
 {
     *pass = NULL;
-    if (guard->authorizer == NULL || (guard->elsewhere != NULL && guard->elsewhere(r->api)) ||
+    if (guard->authorizer == NULL || guard->elsewhere[wire_api_slot(r->api)] ||
         acl_is_super_user(guard->authorizer, r->client.principal)) {
         return ACL_HANDLE;
     }

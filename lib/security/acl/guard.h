@@ -14,6 +14,7 @@
 #define SECURITY_ACL_GUARD_H
 
 #include "base/arena.h"
+#include "proto/kafka/messages.h"
 #include "security/acl/authorizer.h"
 
 /* Somebody may not do what it asked for; of what is only left out nothing is said. */
@@ -29,7 +30,7 @@ struct acl_guard {
     struct acl_authorizer *authorizer; /* NULL: everybody may do everything */
     bool on_controller;
     bool creates_topics; /* auto.create.topics.enable: asking for a topic may create it */
-    bool (*elsewhere)(int16_t api); /* judged by who it is forwarded to; NULL: nothing is */
+    bool elsewhere[WIRE_API_SLOTS]; /* by wire_api_slot(): the node that gets it forwarded judges */
     void (*denied)(void *arg, const struct acl_denial *denial); /* may be NULL */
     void *arg;
 };
