@@ -152,13 +152,3 @@ const struct wire_list_rule wire_list_rules[] = {
     RULE(COMMIT_MIRROR, LIMITED, EACH("CoveredTopics")),
 };
 const size_t wire_list_rules_count = ARRAY_LEN(wire_list_rules);
-
-/* A Produce is prepared before the rules for lists apply, and may not be able to get a refusal.
- * During a migration, the controller describes the whole cluster in one request. */
-size_t wire_list_elements_max(int16_t api)
-{
-    bool is_cluster = api == WIRE_API_LEADER_AND_ISR || api == WIRE_API_UPDATE_METADATA;
-    return api == WIRE_API_PRODUCE ? WIRE_LIST_COSTLY_MAX
-           : is_cluster            ? SIZE_MAX
-                                   : WIRE_LIST_ELEMENTS_MAX;
-}

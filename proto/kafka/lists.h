@@ -54,9 +54,6 @@ struct wire_list_rule {
 extern const struct wire_list_rule wire_list_rules[];
 extern const size_t wire_list_rules_count;
 
-/* The elements that the decoder allows all arrays of a request together. */
-size_t wire_list_elements_max(int16_t api);
-
 /* Applies the rules to a request that was decoded from `size` bytes; entries may be removed from
  * `body`. Returns NULL, or the response that refuses the request with INVALID_REQUEST, and then
  * the reason in `*why`. Both are from `arena`. */
