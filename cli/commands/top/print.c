@@ -2,6 +2,8 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/map.h"
+#include "base/mem.h"
 #include "cli/commands/top/top.h"
 
 static int64_t number(const json_t *item, const char *name)
@@ -13,18 +15,6 @@ static int64_t number(const json_t *item, const char *name)
 static int64_t figure(const json_t *item, const char *name)
 {
     return json_object_get(item, name) == NULL ? -1 : number(item, name);
-}
-
-/* What grows in a second; −1: that is not known yet. */
-static int64_t rate(const json_t *before, const json_t *now, const char *list, const char *key,
-                    const char *name)
-{
-    const json_t *old = json_object_get(json_object_get(before, list), key);
-    const json_t *item = json_object_get(json_object_get(now, list), key);
-    int64_t ms = number(now, "at_ms") - number(before, "at_ms");
-    return figure(old, name) < 0 || figure(item, name) < 0 || ms <= 0
-               ? -1
-               : (number(item, name) - number(old, name)) * 1000 / ms;
 }
 
 static json_t *bytes_cell(int64_t bytes)
@@ -43,10 +33,23 @@ static json_t *bytes_cell(int64_t bytes)
 
 /* ---- rows, the busiest first ---- */
 
+/* A broker, topic, group or client. */
 struct line {
     const char *key;
     int64_t weight;
+    const json_t *item;
+    const json_t *old;             /* in the look before; may be NULL */
+    int64_t ms;                    /* since that look */
+    int64_t figures[TOP_IDLE + 1]; /* of a client, in place of those three */
 };
+
+/* What grows in a second; −1: that is not known yet. */
+static int64_t rate(const struct line *line, const char *name)
+{
+    return figure(line->old, name) < 0 || figure(line->item, name) < 0 || line->ms <= 0
+               ? -1
+               : (number(line->item, name) - number(line->old, name)) * 1000 / line->ms;
+}
 
 static int by_weight(const void *a, const void *b)
 {
@@ -61,33 +64,22 @@ static int by_weight(const void *a, const void *b)
 struct sheet {
     const char *list;
     const struct table_column *columns;
-    int64_t (*weigh)(const json_t *before, const json_t *now, const char *key);
-    void (*add)(const json_t *before, const json_t *now, const char *key, struct table *table);
+    int64_t (*weigh)(const struct line *line);
+    void (*add)(const struct line *line, struct table *table);
     enum table_format format;
 };
 
-static void put_sheet(const struct sheet *sheet, const json_t *before, const json_t *now, int rows,
+static void put_lines(const struct sheet *sheet, struct line *lines, size_t count, int rows,
                       struct buf *out)
 {
-    json_t *items = json_object_get(now, sheet->list);
-    size_t count = json_object_size(items);
     if (count == 0) {
         return;
-    }
-    struct arena arena = {0};
-    struct line *lines = ARENA_ARRAY(&arena, count, struct line);
-    size_t n = 0;
-    const char *key;
-    json_t *item;
-    json_object_foreach(items, key, item)
-    {
-        lines[n++] = (struct line){key, sheet->weigh(before, now, key)};
     }
     qsort(lines, count, sizeof *lines, by_weight);
     struct table table;
     table_init(&table, sheet->columns, table_width(sheet->columns));
     for (size_t i = 0; i < count && i < (size_t)rows; i++) {
-        sheet->add(before, now, lines[i].key, &table);
+        sheet->add(&lines[i], &table);
     }
     buf_put_str(out, out->len > 0 ? "\n" : "");
     table_print(&table, sheet->format, out);
@@ -95,6 +87,27 @@ static void put_sheet(const struct sheet *sheet, const json_t *before, const jso
         buf_printf(out, "… and %zu more\n", count - (size_t)rows);
     }
     table_fini(&table);
+}
+
+static void put_sheet(const struct sheet *sheet, const json_t *before, const json_t *now, int rows,
+                      struct buf *out)
+{
+    json_t *items = json_object_get(now, sheet->list);
+    struct arena arena = {0};
+    struct line *lines = ARENA_ARRAY(&arena, json_object_size(items), struct line);
+    struct line *line = lines;
+    const char *key;
+    json_t *item;
+    json_object_foreach(items, key, item)
+    {
+        *line = (struct line){.key = key,
+                              .item = item,
+                              .old = json_object_get(json_object_get(before, sheet->list), key),
+                              .ms = number(now, "at_ms") - number(before, "at_ms")};
+        line->weight = sheet->weigh(line);
+        line++;
+    }
+    put_lines(sheet, lines, json_object_size(items), rows, out);
     arena_fini(&arena);
 }
 
@@ -108,19 +121,15 @@ static const struct table_column broker_columns[] = {{"BROKER", "broker", TABLE_
                                                      {"FREE", "free", TABLE_TEXT},
                                                      {0}};
 
-static int64_t weigh_broker(const json_t *before, const json_t *now, const char *key)
+static int64_t weigh_broker(const struct line *line)
 {
-    (void)before;
-    (void)now;
-    return -strtoll(key, NULL, 10); /* by their numbers */
+    return -strtoll(line->key, NULL, 10); /* by their numbers */
 }
 
-static void add_broker(const json_t *before, const json_t *now, const char *key,
-                       struct table *table)
+static void add_broker(const struct line *line, struct table *table)
 {
-    (void)before;
-    const json_t *item = json_object_get(json_object_get(now, "brokers"), key);
-    TABLE_ROW(table, key, number(item, "fenced") != 0 ? "fenced" : "serves",
+    const json_t *item = line->item;
+    TABLE_ROW(table, line->key, number(item, "fenced") != 0 ? "fenced" : "serves",
               number(item, "leaders"), number(item, "replicas"), bytes_cell(figure(item, "bytes")),
               bytes_cell(figure(item, "free")));
 }
@@ -133,17 +142,15 @@ static const struct table_column topic_columns[] = {{"TOPIC", "topic", TABLE_TEX
                                                     {"SIZE", "size", TABLE_TEXT},
                                                     {0}};
 
-static int64_t weigh_topic(const json_t *before, const json_t *now, const char *key)
+static int64_t weigh_topic(const struct line *line)
 {
-    return rate(before, now, "topics", key, "end");
+    return rate(line, "end");
 }
 
-static void add_topic(const json_t *before, const json_t *now, const char *key, struct table *table)
+static void add_topic(const struct line *line, struct table *table)
 {
-    const json_t *item = json_object_get(json_object_get(now, "topics"), key);
-    TABLE_ROW(table, key, number(item, "partitions"),
-              table_cell_known(rate(before, now, "topics", key, "end")),
-              bytes_cell(figure(item, "bytes")));
+    TABLE_ROW(table, line->key, number(line->item, "partitions"), table_cell_known(rate(line, "end")),
+              bytes_cell(figure(line->item, "bytes")));
 }
 
 /* ---- groups ---- */
@@ -155,24 +162,21 @@ static const struct table_column group_columns[] = {{"GROUP", "group", TABLE_TEX
                                                     {"NO COMMIT", "uncommitted", TABLE_NUMBER},
                                                     {0}};
 
-static int64_t weigh_group(const json_t *before, const json_t *now, const char *key)
+static int64_t weigh_group(const struct line *line)
 {
-    (void)before;
-    return number(json_object_get(json_object_get(now, "groups"), key), "lag");
+    return number(line->item, "lag");
 }
 
-static void add_group(const json_t *before, const json_t *now, const char *key, struct table *table)
+static void add_group(const struct line *line, struct table *table)
 {
-    const json_t *item = json_object_get(json_object_get(now, "groups"), key);
-    int64_t lag = number(item, "unknown") > 0 ? -1 : number(item, "lag");
-    TABLE_ROW(table, key, number(item, "members"), table_cell_known(lag),
-              table_cell_known(rate(before, now, "groups", key, "committed")),
-              number(item, "uncommitted"));
+    int64_t lag = number(line->item, "unknown") > 0 ? -1 : number(line->item, "lag");
+    TABLE_ROW(table, line->key, number(line->item, "members"), table_cell_known(lag),
+              table_cell_known(rate(line, "committed")), number(line->item, "uncommitted"));
 }
 
 /* ---- clients ---- */
 
-enum { NAMES = 5, WEIGHT = TOP_IDLE + 1, MILLI = 1000 };
+enum { NAMES = 5, MILLI = 1000 };
 
 /* As in top(1), the figures come first: a terminal cuts off the end of a long line. */
 static const struct table_column client_columns[] = {
@@ -198,89 +202,69 @@ static int64_t at(const json_t *row, size_t index)
     return json_integer_value(json_array_get(row, index));
 }
 
-/* Adds one broker's rows to `sums`. There the totals become rates, in thousandths. */
-static void sum_clients(json_t *sums, const json_t *before, const json_t *now)
+/* Adds one broker's row. The totals become rates, in thousandths. */
+static void add_row(struct line *client, const json_t *old, const json_t *row, int64_t ms)
+{
+    client->figures[TOP_OPEN] += at(row, TOP_OPEN) * MILLI;
+    for (size_t f = TOP_OPENED; f <= TOP_THROTTLED && ms > 0; f++) {
+        client->figures[f] += max_i64(at(row, f) - at(old, f), 0) * 1000 * MILLI / ms;
+    }
+    for (size_t f = TOP_PRODUCE; f <= TOP_IDLE; f++) { /* the lowest that is not -1 */
+        if ((uint64_t)at(row, f) < (uint64_t)client->figures[f]) {
+            client->figures[f] = at(row, f);
+        }
+    }
+}
+
+/* Adds one broker's rows to `clients`, which has a struct line for each client's names. */
+static void sum_clients(struct map *clients, const json_t *before, const json_t *now)
 {
     int64_t ms = before == NULL ? 0 : number(now, "at_ms") - number(before, "at_ms");
     const char *key;
     json_t *row;
     json_object_foreach(json_object_get(now, "rows"), key, row)
     {
-        const json_t *old = json_object_get(json_object_get(before, "rows"), key);
-        if (json_object_get(sums, key) == NULL) {
-            json_object_set_new(sums, key,
-                                json_pack("[iiiiiiiiii]", 0, 0, 0, 0, 0, 0, 0, -1, -1, -1));
+        struct line *client = map_get(clients, slice_str(key));
+        if (client == NULL) {
+            client = MEM_NEW(struct line);
+            *client = (struct line){key, .figures = {[TOP_PRODUCE] = -1, -1, -1}};
+            map_put(clients, slice_str(key), client);
         }
-        const json_t *sum = json_object_get(sums, key);
-        for (size_t f = 0; f <= TOP_IDLE; f++) {
-            int64_t value = at(row, f);
-            if (f >= TOP_PRODUCE) { /* the lowest that is not -1 */
-                value = (uint64_t)value < (uint64_t)at(sum, f) ? value : at(sum, f);
-            } else {
-                int64_t rate = ms <= 0 ? 0 : max_i64(value - at(old, f), 0) * 1000 * MILLI / ms;
-                value = at(sum, f) + (f == TOP_OPEN ? value * MILLI : rate);
-            }
-            json_integer_set(json_array_get(sum, f), value);
-        }
+        add_row(client, json_object_get(json_object_get(before, "rows"), key), row, ms);
     }
 }
 
 /* A version outweighs a thousand clients that have the next one. */
-static double amount(const json_t *sum, size_t f)
+static double amount(const struct line *client, size_t f)
 {
-    return f < TOP_PRODUCE  ? (double)at(sum, f)
-           : at(sum, f) < 0 ? 0
-                            : ldexp(1, -10 * (int)at(sum, f));
+    int64_t value = client->figures[f];
+    return f < TOP_PRODUCE ? (double)value : value < 0 ? 0 : ldexp(1, -10 * (int)value);
 }
 
-/* Returns a look that has each client once. Its weight is its largest share of the first `figures`,
- * so the clients that cause most of any kind of load come first. */
-static json_t *rank_clients(const json_t *before, const json_t *now, size_t figures)
+/* A client's weight is its largest share of the first `figures`, so the clients that cause most of
+ * any kind of load come first. */
+static void weigh_clients(struct line *lines, size_t count, size_t figures)
 {
-    json_t *sums = json_object();
-    double totals[TOP_IDLE] = {0};
-    const char *key;
-    json_t *item;
-    json_object_foreach(json_object_get(now, "clients"), key, item)
-    {
-        sum_clients(sums, json_object_get(json_object_get(before, "clients"), key), item);
-    }
-    json_object_foreach(sums, key, item)
-    {
-        for (size_t f = 0; f < figures; f++) {
-            totals[f] += amount(item, f);
+    for (size_t f = 0; f < figures; f++) {
+        double total = 0;
+        for (size_t i = 0; i < count; i++) {
+            total += amount(&lines[i], f);
+        }
+        for (size_t i = 0; i < count && total > 0; i++) {
+            lines[i].weight = max_i64(lines[i].weight, (int64_t)(1e9 * amount(&lines[i], f) / total));
         }
     }
-    json_object_foreach(sums, key, item)
-    {
-        int64_t weight = 0;
-        for (size_t f = 0; f < figures; f++) {
-            weight =
-                max_i64(weight, totals[f] > 0 ? (int64_t)(1e9 * amount(item, f) / totals[f]) : 0);
-        }
-        json_array_append_new(item, json_integer(weight));
-    }
-    return json_pack("{so}", "clients", sums);
-}
-
-static int64_t weigh_client(const json_t *before, const json_t *now, const char *key)
-{
-    (void)before;
-    return at(json_object_get(json_object_get(now, "clients"), key), WEIGHT);
 }
 
 /* Rates are rounded up, so 0 means that nothing has happened. */
-static void add_client(const json_t *before, const json_t *now, const char *key,
-                       struct table *table)
+static void add_client(const struct line *line, struct table *table)
 {
-    (void)before;
-    const json_t *sum = json_object_get(json_object_get(now, "clients"), key);
-    json_t *names = json_loads(key, 0, NULL);
+    json_t *names = json_loads(line->key, 0, NULL);
     json_t *cells[ARRAY_LEN(client_columns)];
     for (size_t i = 0; i < table->column_count; i++) {
-        cells[i] = i < TOP_PRODUCE           ? json_integer((at(sum, i) + MILLI - 1) / MILLI)
+        cells[i] = i < TOP_PRODUCE           ? json_integer((line->figures[i] + MILLI - 1) / MILLI)
                    : i < TOP_PRODUCE + NAMES ? json_incref(json_array_get(names, i - TOP_PRODUCE))
-                                             : table_cell_known(at(sum, i - NAMES));
+                                             : table_cell_known(line->figures[i - NAMES]);
     }
     table_row(table, cells, table->column_count);
     json_decref(names);
@@ -289,10 +273,22 @@ static void add_client(const json_t *before, const json_t *now, const char *key,
 const char *top_print_clients(const json_t *before, const json_t *now, int rows,
                               enum table_format format, struct buf *out)
 {
-    json_t *ranked = rank_clients(before, now, rows == TOP_ALL ? TOP_IDLE : TOP_PRODUCE);
-    put_sheet(&(struct sheet){"clients", client_columns, weigh_client, add_client, format}, NULL,
-              ranked, rows, out);
-    json_decref(ranked);
+    struct map clients = {0};
+    const char *broker;
+    json_t *item;
+    json_object_foreach(json_object_get(now, "clients"), broker, item)
+    {
+        sum_clients(&clients, json_object_get(json_object_get(before, "clients"), broker), item);
+    }
+    struct line *lines = mem_alloc((clients.count + 1) * sizeof *lines);
+    for (size_t i = 0, next = 0; i < clients.count; i++) {
+        lines[i] = *(struct line *)map_next(&clients, &next);
+    }
+    weigh_clients(lines, clients.count, rows == TOP_ALL ? TOP_IDLE : TOP_PRODUCE);
+    put_lines(&(struct sheet){.columns = client_columns, .add = add_client, .format = format}, lines,
+              clients.count, rows, out);
+    mem_free(lines);
+    map_free_values(&clients);
     return json_string_value(json_object_get(figure(now, "unseen") < 0 ? before : now, "unseen"));
 }
 
