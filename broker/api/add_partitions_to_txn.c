@@ -169,7 +169,8 @@ static struct added *added_new(struct adding *adding, const struct wire_txn_topi
         const struct wire_txn_topic *topic = &topics[t];
         struct wire_txn_partition_result *out =
             ARENA_ARRAY(arena, (size_t)topic->partitions_count, struct wire_txn_partition_result);
-        added->results[t] = (struct wire_txn_topic_result){topic->name, out, topic->partitions_count};
+        added->results[t] =
+            (struct wire_txn_topic_result){topic->name, out, topic->partitions_count};
         for (int32_t i = 0; i < topic->partitions_count; i++) {
             out[i].partition_index = topic->partitions[i];
             added->partitions[added->count++] =

@@ -118,7 +118,8 @@ static bool is_wanted(const struct listing *l, const struct txn_info *info)
 static void add(struct listing *l, const struct txn_info *info)
 {
     struct wire_list_transactions_response *response = l->response;
-    response->transaction_states = GROW(l->arena, response->transaction_states, response->transaction_states_count);
+    response->transaction_states =
+        GROW(l->arena, response->transaction_states, response->transaction_states_count);
     response->transaction_states[response->transaction_states_count++] =
         (LISTED){.transactional_id = info->id,
                  .producer_id = info->producer_id,

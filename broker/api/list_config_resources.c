@@ -19,7 +19,8 @@ struct listing {
 
 static void add(struct listing *l, int8_t type, struct slice name)
 {
-    l->out->config_resources = GROW(l->arena, l->out->config_resources, l->out->config_resources_count);
+    l->out->config_resources =
+        GROW(l->arena, l->out->config_resources, l->out->config_resources_count);
     l->out->config_resources[l->out->config_resources_count++] =
         (struct wire_list_config_resources_response_config_resources){name, type};
 }

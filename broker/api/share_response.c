@@ -78,7 +78,8 @@ static void respond_to_fetch(struct share_request *request)
         }
         response.responses[response.responses_count - 1].partitions_count++;
         fill_fetched(result, &partitions[i]);
-        partitions[i].current_leader = leader_of(result, &response.node_endpoints, &response.node_endpoints_count);
+        partitions[i].current_leader =
+            leader_of(result, &response.node_endpoints, &response.node_endpoints_count);
         if (result->piece.length > 0) {
             file_count += fetch_take_ranges(&result->piece, files + file_count);
         }
@@ -106,7 +107,8 @@ static void respond_to_acknowledge(struct share_request *request)
         partitions[i] = (ACKED){.partition_index = result->index,
                                 .error_code = err_wire(result->ack.error),
                                 .error_message = text_of(result->ack.why),
-                                .current_leader = leader_of(result, &response.node_endpoints, &response.node_endpoints_count)};
+                                .current_leader = leader_of(result, &response.node_endpoints,
+                                                            &response.node_endpoints_count)};
     }
     net_reply(request->req, &response);
 }

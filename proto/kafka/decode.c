@@ -291,7 +291,8 @@ enum err wire_decode_within(const struct wire_message *m, const struct wire_inpu
     /* A Produce is prepared before the rules for lists apply, and may not be able to get a refusal.
      * During a migration, the controller describes the whole cluster in one request. */
     if (m->api_key != WIRE_API_LEADER_AND_ISR && m->api_key != WIRE_API_UPDATE_METADATA) {
-        d.elements_left = m->api_key == WIRE_API_PRODUCE ? WIRE_LIST_COSTLY_MAX : WIRE_LIST_ELEMENTS_MAX;
+        d.elements_left =
+            m->api_key == WIRE_API_PRODUCE ? WIRE_LIST_COSTLY_MAX : WIRE_LIST_ELEMENTS_MAX;
     }
     return decode(m, &d, out);
 }

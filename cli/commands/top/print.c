@@ -149,8 +149,8 @@ static int64_t weigh_topic(const struct line *line)
 
 static void add_topic(const struct line *line, struct table *table)
 {
-    TABLE_ROW(table, line->key, number(line->item, "partitions"), table_cell_known(rate(line, "end")),
-              bytes_cell(figure(line->item, "bytes")));
+    TABLE_ROW(table, line->key, number(line->item, "partitions"),
+              table_cell_known(rate(line, "end")), bytes_cell(figure(line->item, "bytes")));
 }
 
 /* ---- groups ---- */
@@ -251,7 +251,8 @@ static void weigh_clients(struct line *lines, size_t count, size_t figures)
             total += amount(&lines[i], f);
         }
         for (size_t i = 0; i < count && total > 0; i++) {
-            lines[i].weight = max_i64(lines[i].weight, (int64_t)(1e9 * amount(&lines[i], f) / total));
+            lines[i].weight =
+                max_i64(lines[i].weight, (int64_t)(1e9 * amount(&lines[i], f) / total));
         }
     }
 }
@@ -285,8 +286,8 @@ const char *top_print_clients(const json_t *before, const json_t *now, int rows,
         lines[i] = *(struct line *)map_next(&clients, &next);
     }
     weigh_clients(lines, clients.count, rows == TOP_ALL ? TOP_IDLE : TOP_PRODUCE);
-    put_lines(&(struct sheet){.columns = client_columns, .add = add_client, .format = format}, lines,
-              clients.count, rows, out);
+    put_lines(&(struct sheet){.columns = client_columns, .add = add_client, .format = format},
+              lines, clients.count, rows, out);
     mem_free(lines);
     map_free_values(&clients);
     return json_string_value(json_object_get(figure(now, "unseen") < 0 ? before : now, "unseen"));

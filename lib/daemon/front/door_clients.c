@@ -79,8 +79,9 @@ static void release(struct daemon_clients *clients, struct daemon_client *client
 /* Any client can take these names. So the row of nodes keeps the principal, which it cannot. */
 static bool is_node(const struct connection *c, const char *id)
 {
-    return c->is_probe || (strcmp(c->library.name, "craft") == 0 &&
-                           (text_begins(slice_str(id), "broker-") || strcmp(id, "craft-health") == 0));
+    return c->is_probe ||
+           (strcmp(c->library.name, "craft") == 0 &&
+            (text_begins(slice_str(id), "broker-") || strcmp(id, "craft-health") == 0));
 }
 
 /* Moves the connection to the row that has its present names. */

@@ -159,8 +159,7 @@ static void on_added(void *arg, enum err e, const void *response, struct net_res
 static void add(struct txn_client *t)
 {
     int32_t partitions[TXN_WRITES_MAX];
-    struct wire_txn_topic topic = {slice_str(t->topic),
-                                                                           partitions, 0};
+    struct wire_txn_topic topic = {slice_str(t->topic), partitions, 0};
     for (int i = 0; i < t->write_count; i++) {
         if (is_due(t, i)) {
             partitions[topic.partitions_count++] = t->writes[i].partition;

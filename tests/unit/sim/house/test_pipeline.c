@@ -266,8 +266,7 @@ static void begin_transaction(int16_t produce_version)
         ck_assert_int_lt(tries, 10);
         house_run_for(&w, HOUSE_SECOND_US);
     }
-    struct wire_txn_topic topic = {slice_str("t"),
-                                                                           (int32_t[]){0}, 1};
+    struct wire_txn_topic topic = {slice_str("t"), (int32_t[]){0}, 1};
     struct wire_add_partitions_to_txn_request add = {.v3_and_below_transactional_id =
                                                          slice_str("id"),
                                                      .v3_and_below_topics = &topic,

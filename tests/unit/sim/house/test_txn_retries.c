@@ -49,8 +49,7 @@ static enum err init(void)
 /* house_call() does not see this API's errors. */
 static void add_partition(void)
 {
-    struct wire_txn_topic topic = {slice_str("far"),
-                                                                           (int32_t[]){0}, 1};
+    struct wire_txn_topic topic = {slice_str("far"), (int32_t[]){0}, 1};
     (void)call(WIRE_API_ADD_PARTITIONS_TO_TXN, 3,
                &(struct wire_add_partitions_to_txn_request){.v3_and_below_transactional_id =
                                                                 slice_str("id"),
