@@ -4,7 +4,7 @@
 
 #include "broker/broker.h"
 
-/* The leader by the newest image when `error` is one that a new leader mends
+/* The leader by the newest image when `error` is one that a new leader fixes
  * (NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH), else {−1, −1}. */
 struct wire_leader_hint broker_leader_hint(const struct broker *broker, struct uuid topic_id,
                                            int32_t index, enum err error);

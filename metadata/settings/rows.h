@@ -82,8 +82,7 @@ static inline bool settings_applies_if_stored(const struct setting *row, bool fo
 /* Whether `value` is within `range`, of an item of a valid "@ranges" for that row. */
 bool settings_value_within(const struct setting *row, struct slice range, struct slice value);
 
-/* True for a password, and for an OAuth issuer's URL with a user or a query. `value` may be NULL.
- */
+/* True for a password, and for an OAuth URL with a user or a query. `value` may be NULL. */
 bool settings_is_secret(const struct setting *row, const char *value);
 
 /* A refused value as a message may repeat it. A refused URL may hold a password. */
