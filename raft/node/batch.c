@@ -1,5 +1,34 @@
-/* Batches of the log, and of snapshots, as they are handed on. */
+/* Batches of the log, and of snapshots, as they are built and handed on. */
 #include "raft/node/private.h"
+
+struct wire_builder node_batch_begin(struct buf *out, struct raft_position at, bool control,
+                                     int64_t now_ms)
+{
+    ASSERT(at.offset >= 0);
+    struct wire_builder_options options = {.base_offset = at.offset, WIRE_BUILDER_DEFAULTS};
+    options.leader_epoch = at.epoch;
+    options.attributes = control ? WIRE_BATCH_CONTROL : 0;
+    struct wire_builder builder;
+    wire_builder_init(&builder, &options, out);
+    wire_builder_set_timestamps(&builder, now_ms, now_ms);
+    return builder;
+}
+
+void node_batch_add(struct wire_builder *builder, struct slice key, struct slice value)
+{
+    struct wire_record record = {.timestamp = builder->base_timestamp, .key = key, .value = value};
+    wire_builder_add(builder, &record);
+}
+
+void node_batch_build(struct buf *out, struct raft_position at, const struct node_records *records)
+{
+    ASSERT(records->count >= 1);
+    struct wire_builder builder = node_batch_begin(out, at, false, records->timestamp_ms);
+    for (int i = 0; i < records->count; i++) {
+        node_batch_add(&builder, SLICE_NULL, records->values[i]);
+    }
+    wire_builder_finish(&builder);
+}
 
 struct slice node_whole_batches(struct slice bytes, int64_t to)
 {

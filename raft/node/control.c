@@ -11,9 +11,7 @@ static void add_record(struct wire_builder *builder, enum wire_control_type type
 {
     struct buf key = {0};
     wire_control_key_encode(type, &key);
-    wire_builder_add(builder, &(struct wire_record){.timestamp = builder->base_timestamp,
-                                                    .key = buf_slice(&key),
-                                                    .value = value});
+    node_batch_add(builder, buf_slice(&key), value);
     buf_fini(&key);
 }
 
@@ -35,29 +33,6 @@ static void add_kraft_version(struct wire_builder *builder)
     node_control_add(builder, WIRE_CONTROL_KRAFT_VERSION, &wire_msg_kraft_version_record, &version);
 }
 
-void node_control_add_voters(struct wire_builder *builder, const struct node_voter *voters,
-                             int count, const char *listener_name)
-{
-    add_kraft_version(builder);
-    struct arena arena = {0};
-    struct wire_voters_record record = {.voters_count = count};
-    record.voters = wire_new_array(&wire_msg_voters_record_voters, &arena, count);
-    for (int i = 0; i < count; i++) {
-        struct wire_voters_record_voters *voter = &record.voters[i];
-        voter->voter_id = voters[i].id;
-        voter->voter_directory_id = voters[i].directory_id;
-        voter->kraft_version_feature.max_supported_version = KRAFT_VERSION;
-        if (voters[i].host != NULL) {
-            WIRE_ALLOC(voter->endpoints, voters_record_voters_endpoints, &arena, 1);
-            voter->endpoints[0].name = slice_str(listener_name);
-            voter->endpoints[0].host = slice_str(voters[i].host);
-            voter->endpoints[0].port = voters[i].port;
-        }
-    }
-    node_control_add(builder, WIRE_CONTROL_KRAFT_VOTERS, &wire_msg_voters_record, &record);
-    arena_fini(&arena);
-}
-
 void node_control_repeat_voters(struct wire_builder *builder, struct slice value)
 {
     add_kraft_version(builder);
@@ -65,20 +40,6 @@ void node_control_repeat_voters(struct wire_builder *builder, struct slice value
 }
 
 /* ---- the leader's own batches ---- */
-
-static struct wire_builder begin_control(struct node *node, const struct raft_append *append,
-                                         struct buf *out)
-{
-    struct wire_builder_options options = {.base_offset = append->base_offset,
-                                           WIRE_BUILDER_DEFAULTS};
-    options.leader_epoch = append->epoch;
-    options.attributes = WIRE_BATCH_CONTROL;
-    struct wire_builder builder;
-    wire_builder_init(&builder, &options, out);
-    int64_t now_ms = net_wall_ms(node->options.loop);
-    wire_builder_set_timestamps(&builder, now_ms, now_ms);
-    return builder;
-}
 
 /* What the change that is being made wants the record to say of the voter; NULL: nothing. */
 static const struct wire_voters_record_voters *change_entry(const struct node *node,
@@ -91,14 +52,14 @@ static const struct wire_voters_record_voters *change_entry(const struct node *n
     return fits ? entry : NULL;
 }
 
-/* The value of a record with this set: what the change under way, the newest record, or else the
- * voter itself says of each. */
-static void build_voters(const struct node *node, const struct raft_voter_set *set, struct buf *out)
+/* A record with this set: what the change under way, the newest record, or else the voter itself
+ * says of each. */
+static void add_voters(struct wire_builder *builder, const struct node *node,
+                       const struct raft_voter_set *set)
 {
     struct arena arena = {0};
     const struct wire_voters_record *before = node_voters_newest(&node->voter_records, &arena);
-    struct wire_voters_record record = {.voters_count = set->count};
-    record.voters = wire_new_array(&wire_msg_voters_record_voters, &arena, set->count);
+    struct wire_voters_record_voters entries[RAFT_VOTERS_MAX];
     for (int i = 0; i < set->count; i++) {
         const struct wire_voters_record_voters *entry = change_entry(node, set->voters[i]);
         if (entry == NULL) {
@@ -108,20 +69,11 @@ static void build_voters(const struct node *node, const struct raft_voter_set *s
             entry = node_report_find(&node->reports, set->voters[i]);
         }
         ASSERT(entry != NULL);
-        record.voters[i] = *entry;
+        entries[i] = *entry;
     }
-    enum err e = wire_encode(&wire_msg_voters_record, 0, &record, out);
-    ASSERT(e == ERR_NONE);
+    struct wire_voters_record record = {.voters = entries, .voters_count = set->count};
+    node_control_add(builder, WIRE_CONTROL_KRAFT_VOTERS, &wire_msg_voters_record, &record);
     arena_fini(&arena);
-}
-
-static void add_voters(struct wire_builder *builder, struct node *node,
-                       const struct raft_append *append)
-{
-    struct buf value = {0};
-    build_voters(node, &append->voters, &value);
-    add_record(builder, WIRE_CONTROL_KRAFT_VOTERS, buf_slice(&value));
-    buf_fini(&value);
 }
 
 static void add_leader_change(struct wire_builder *builder, const struct node *node,
@@ -151,29 +103,21 @@ static void add_leader_change(struct wire_builder *builder, const struct node *n
     arena_fini(&arena);
 }
 
-void node_control_leader_change(struct node *node, const struct raft_append *append,
-                                struct buf *out)
+void node_control_build(struct node *node, const struct raft_append *append, struct buf *out)
 {
-    struct wire_builder builder = begin_control(node, append, out);
-    add_leader_change(&builder, node, append);
-    if (append->with_voters) {
-        add_kraft_version(&builder);
-        add_voters(&builder, node, append);
+    bool begins_epoch = append->kind == RAFT_APPEND_LEADER_CHANGE;
+    bool is_first_set = append->kind == RAFT_APPEND_UPGRADE || append->with_voters;
+    ASSERT(begins_epoch || is_first_set || append->kind == RAFT_APPEND_VOTERS);
+    struct raft_position at = {append->base_offset, append->epoch};
+    struct wire_builder builder = node_batch_begin(out, at, true, net_wall_ms(node->options.loop));
+    if (begins_epoch) {
+        add_leader_change(&builder, node, append);
     }
-    wire_builder_finish(&builder);
-}
-
-void node_control_voters(struct node *node, const struct raft_append *append, struct buf *out)
-{
-    struct wire_builder builder = begin_control(node, append, out);
-    add_voters(&builder, node, append);
-    wire_builder_finish(&builder);
-}
-
-void node_control_upgrade(struct node *node, const struct raft_append *append, struct buf *out)
-{
-    struct wire_builder builder = begin_control(node, append, out);
-    add_kraft_version(&builder);
-    add_voters(&builder, node, append);
+    if (is_first_set) {
+        add_kraft_version(&builder);
+    }
+    if (is_first_set || !begins_epoch) {
+        add_voters(&builder, node, &append->voters);
+    }
     wire_builder_finish(&builder);
 }

@@ -22,10 +22,8 @@ static struct slice bytes_of(struct node *node, const struct node_effect *effect
     case RAFT_APPEND_NOTHING:
         return SLICE_NULL;
     case RAFT_APPEND_LEADER_CHANGE:
-        node_control_leader_change(node, append, control);
-        break;
     case RAFT_APPEND_UPGRADE:
-        node_control_upgrade(node, append, control);
+        node_control_build(node, append, control);
         break;
     case RAFT_APPEND_VOTERS:
     case RAFT_APPEND_CLIENT:
@@ -187,7 +185,7 @@ static void step_once(struct node *node, struct raft_event *event, struct slice 
     effect->given = given;
     if (effect->update.append.kind == RAFT_APPEND_VOTERS) {
         /* Now, as whoever wants the change may not wait until the log takes it. */
-        node_control_voters(node, &effect->update.append, &effect->bytes);
+        node_control_build(node, &effect->update.append, &effect->bytes);
         effect->given = buf_slice(&effect->bytes);
     }
     list_add_tail(&node->effects, &effect->node);

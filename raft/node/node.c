@@ -314,22 +314,6 @@ void node_read(struct node *node, void (*done)(void *arg, enum err e), void *arg
     node_step(node, &event, SLICE_NULL);
 }
 
-static void build_batch(struct node *node, int32_t epoch, const struct node_records *records,
-                        struct buf *out)
-{
-    struct wire_builder_options options = {.base_offset = raft_log_end(node->raft),
-                                           WIRE_BUILDER_DEFAULTS};
-    options.leader_epoch = epoch;
-    struct wire_builder builder;
-    wire_builder_init(&builder, &options, out);
-    for (int i = 0; i < records->count; i++) {
-        wire_builder_add(&builder, &(struct wire_record){.timestamp = records->timestamp_ms,
-                                                         .key = SLICE_NULL,
-                                                         .value = records->values[i]});
-    }
-    wire_builder_finish(&builder);
-}
-
 enum err node_append(struct node *node, int32_t epoch, const struct node_records *records,
                      int64_t *base_offset)
 {
@@ -342,7 +326,7 @@ enum err node_append(struct node *node, int32_t epoch, const struct node_records
         return ERR_BUSY;
     }
     struct buf batch = {0};
-    build_batch(node, epoch, records, &batch);
+    node_batch_build(&batch, (struct raft_position){raft_log_end(node->raft), epoch}, records);
     if (batch.len > NODE_APPEND_BYTES_MAX) {
         buf_fini(&batch);
         return ERR_MESSAGE_TOO_LARGE;

@@ -1,5 +1,5 @@
-/* A snapshot made without a node: the beginning of a log that goes on from a state that was written
- * down. */
+/* The frame of every snapshot, and a snapshot made without a node: the beginning of a log that goes
+ * on from a state that was written down. */
 #include <stdio.h>
 
 #include "raft/node/private.h"
@@ -30,38 +30,49 @@ static enum err read_voters(const struct store_fs *fs, const char *dir, struct b
     return e;
 }
 
-static struct wire_builder begin(struct buf *out, const struct node_snapshot_contents *c,
-                                 int64_t offset, bool control)
+int64_t node_snapshot_add_header(struct buf *out, int32_t epoch, int64_t now_ms,
+                                 const struct wire_snapshot_header_record *header,
+                                 struct slice voters)
 {
-    struct raft_position at = {offset, c->place.epoch};
-    return node_snapshot_begin_batch(out, at, control, c->place.append_timestamp_ms);
-}
-
-/* Everything but the footer; returns its offset. */
-static int64_t put_batches(const struct node_snapshot_contents *c, struct slice voters,
-                           struct buf *out)
-{
-    int64_t next = 1;
-    struct wire_builder builder = begin(out, c, 0, true);
-    node_snapshot_add_header(&builder, c->place.append_timestamp_ms);
+    ASSERT(out->len == 0);
+    struct wire_builder builder =
+        node_batch_begin(out, (struct raft_position){0, epoch}, true, now_ms);
+    node_control_add(&builder, WIRE_CONTROL_SNAPSHOT_HEADER, &wire_msg_snapshot_header_record,
+                     header);
     if (voters.len > 0) {
         node_control_repeat_voters(&builder, voters);
-        next += 2;
     }
+    int64_t next = builder.count;
     wire_builder_finish(&builder);
-    for (size_t i = 0; i < c->count;) {
-        builder = begin(out, c, next, false);
+    return next;
+}
+
+void node_snapshot_add_footer(struct buf *out, struct raft_position at, int64_t now_ms)
+{
+    struct wire_builder builder = node_batch_begin(out, at, true, now_ms);
+    struct wire_snapshot_footer_record footer = {0};
+    node_control_add(&builder, WIRE_CONTROL_SNAPSHOT_FOOTER, &wire_msg_snapshot_footer_record,
+                     &footer);
+    wire_builder_finish(&builder);
+}
+
+void node_snapshot_build(const struct node_snapshot_contents *contents, struct slice voters,
+                         struct buf *out)
+{
+    int64_t now_ms = contents->place.append_timestamp_ms;
+    struct wire_snapshot_header_record header = {
+        .last_contained_log_timestamp = contents->place.end_offset > 0 ? now_ms : 0};
+    struct raft_position at = {.epoch = contents->place.epoch};
+    at.offset = node_snapshot_add_header(out, at.epoch, now_ms, &header, voters);
+    for (size_t i = 0; i < contents->count;) {
+        struct wire_builder builder = node_batch_begin(out, at, false, now_ms);
         do {
-            struct wire_record record = {.timestamp = c->place.append_timestamp_ms,
-                                         .key = SLICE_NULL,
-                                         .value = c->values[i]};
-            wire_builder_add(&builder, &record);
-            next++;
-            i++;
-        } while (i < c->count && wire_builder_size(&builder) < BATCH_BYTES);
+            node_batch_add(&builder, SLICE_NULL, contents->values[i++]);
+            at.offset++;
+        } while (i < contents->count && wire_builder_size(&builder) < BATCH_BYTES);
         wire_builder_finish(&builder);
     }
-    return next;
+    node_snapshot_add_footer(out, at, now_ms);
 }
 
 enum err node_snapshot_create(const struct store_fs *fs, const char *dir,
@@ -78,9 +89,7 @@ enum err node_snapshot_create(const struct store_fs *fs, const char *dir,
     snprintf(path, sizeof path, "%.*s/%s", NODE_PATH_MAX - 64, dir, name);
     enum err e = read_voters(fs, dir, &voters, why);
     if (e == ERR_NONE) {
-        int64_t next = put_batches(contents, buf_slice(&voters), &bytes);
-        struct raft_position end = {next, place.epoch};
-        node_snapshot_add_footer(&bytes, end, contents->place.append_timestamp_ms);
+        node_snapshot_build(contents, buf_slice(&voters), &bytes);
         e = store_fs_write_file(fs, path, buf_slice(&bytes), true);
         if (e != ERR_NONE) {
             e = store_fail_errno(why, e, "write", path);

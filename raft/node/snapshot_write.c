@@ -42,43 +42,7 @@ struct node_snapshot_job {
     enum err result;
 };
 
-/* ---- the frame ---- */
-
-struct wire_builder node_snapshot_begin_batch(struct buf *out, struct raft_position at,
-                                              bool control, int64_t now_ms)
-{
-    struct wire_builder_options options = {.base_offset = at.offset, WIRE_BUILDER_DEFAULTS};
-    options.leader_epoch = at.epoch;
-    options.attributes = control ? WIRE_BATCH_CONTROL : 0;
-    struct wire_builder builder;
-    wire_builder_init(&builder, &options, out);
-    wire_builder_set_timestamps(&builder, now_ms, now_ms);
-    return builder;
-}
-
-void node_snapshot_add_header(struct wire_builder *builder, int64_t log_timestamp_ms)
-{
-    struct wire_snapshot_header_record header = {.last_contained_log_timestamp = log_timestamp_ms};
-    node_control_add(builder, WIRE_CONTROL_SNAPSHOT_HEADER, &wire_msg_snapshot_header_record,
-                     &header);
-}
-
-void node_snapshot_add_footer(struct buf *out, struct raft_position at, int64_t now_ms)
-{
-    struct wire_builder builder = node_snapshot_begin_batch(out, at, true, now_ms);
-    struct wire_snapshot_footer_record footer = {0};
-    node_control_add(&builder, WIRE_CONTROL_SNAPSHOT_FOOTER, &wire_msg_snapshot_footer_record,
-                     &footer);
-    wire_builder_finish(&builder);
-}
-
 /* ---- on the worker ---- */
-
-static struct wire_builder begin_batch(struct node_snapshot_job *job, bool control)
-{
-    struct raft_position at = {job->next_offset, job->place.epoch};
-    return node_snapshot_begin_batch(&job->bytes, at, control, job->now_ms);
-}
 
 /* One batch of the source's records, if it has any more. */
 static void add_records(struct node_snapshot_job *job)
@@ -88,11 +52,10 @@ static void add_records(struct node_snapshot_job *job)
     if (!job->more) {
         return;
     }
-    struct wire_builder builder = begin_batch(job, false);
+    struct raft_position at = {job->next_offset, job->place.epoch};
+    struct wire_builder builder = node_batch_begin(&job->bytes, at, false, job->now_ms);
     while (job->more) {
-        wire_builder_add(
-            &builder,
-            &(struct wire_record){.timestamp = job->now_ms, .key = SLICE_NULL, .value = value});
+        node_batch_add(&builder, SLICE_NULL, value);
         job->next_offset++;
         if (wire_builder_size(&builder) >= SLICE_BYTES) {
             break;
@@ -254,20 +217,13 @@ static enum err check_place(struct node *node, struct raft_position place)
 
 static void make_header(struct node *node, struct node_snapshot_job *job)
 {
-    struct wire_builder builder = begin_batch(job, true);
     struct wire_snapshot_header_record header = {
         .last_contained_log_timestamp = job->log_timestamp_ms,
         .epochs = node->history.epochs,
         .epochs_count = node_history_count_before(&node->history, job->place.offset)};
-    node_control_add(&builder, WIRE_CONTROL_SNAPSHOT_HEADER, &wire_msg_snapshot_header_record,
-                     &header);
-    job->next_offset = 1;
     struct slice voters = node_voters_value(&node->voter_records, job->place.offset);
-    if (!slice_is_null(voters)) {
-        node_control_repeat_voters(&builder, voters);
-        job->next_offset += 2;
-    }
-    wire_builder_finish(&builder);
+    job->next_offset =
+        node_snapshot_add_header(&job->bytes, job->place.epoch, job->now_ms, &header, voters);
 }
 
 enum err node_snapshot_write(struct node *node, const struct node_snapshot_place *at,

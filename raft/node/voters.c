@@ -215,21 +215,35 @@ void node_voters_appended(struct node *node, struct slice batches)
     arena_fini(&arena);
 }
 
-struct wire_voters_record_voters node_voters_own(const struct node *node, struct arena *arena)
+/* ---- writing ---- */
+
+void node_voters_encode(struct wire_voters_record_voters *entries, int count, struct buf *out)
 {
-    const struct node_options *options = &node->options;
+    ASSERT(count >= 1);
+    struct wire_voters_record record = {.voters = entries, .voters_count = count};
+    enum err e = wire_encode(&wire_msg_voters_record, 0, &record, out);
+    ASSERT(e == ERR_NONE);
+}
+
+struct wire_voters_record_voters node_voters_make(struct raft_key key,
+                                                  const struct node_advertised *listeners,
+                                                  int count, struct arena *arena)
+{
     struct wire_voters_record_voters entry = {
-        .voter_id = options->node_id,
-        .voter_directory_id = options->directory_id,
-        .endpoints =
-            wire_new_array(&wire_msg_voters_record_voters_endpoints, arena, node->advertised_count),
-        .endpoints_count = node->advertised_count,
+        .voter_id = key.id,
+        .voter_directory_id = key.directory_id,
         .kraft_version_feature.max_supported_version = NODE_KRAFT_VERSION_MAX,
     };
-    for (int i = 0; i < node->advertised_count; i++) {
+    WIRE_ALLOC(entry.endpoints, voters_record_voters_endpoints, arena, count);
+    for (int i = 0; i < count; i++) {
         entry.endpoints[i] = (struct wire_voters_record_voters_endpoints){
-            slice_str(node->advertised[i].name), slice_str(node->advertised[i].host),
-            node->advertised[i].port};
+            slice_str(listeners[i].name), slice_str(listeners[i].host), listeners[i].port};
     }
     return entry;
+}
+
+struct wire_voters_record_voters node_voters_own(const struct node *node, struct arena *arena)
+{
+    struct raft_key self = {node->options.node_id, node->options.directory_id};
+    return node_voters_make(self, node->advertised, node->advertised_count, arena);
 }
