@@ -70,15 +70,8 @@ static enum err begin_load(struct node *node, struct store_error *why)
         node_snapshot_path(node, snapshots->load_place, path, NULL);
     }
     node_snapshot_close(snapshots->reader);
-    snapshots->reader = NULL;
-    TRY(node_snapshot_open(node->options.fs, path, &snapshots->reader, why));
+    TRY(node_snapshot_load(node->options.fs, path, false, &snapshots->reader, why));
     snapshots->load_wanted = false;
-    struct node_batch header;
-    bool got;
-    enum err e = node_snapshot_next(snapshots->reader, &header, &got);
-    if (e != ERR_NONE) {
-        return store_fail(why, e, "%s", node_snapshot_problem(snapshots->reader));
-    }
     if (!node_history_load(node, node_snapshot_header(snapshots->reader), snapshots->load_place)) {
         return store_fail(why, NODE_ERR_FORGOTTEN, "%s lacks committed records", path);
     }

@@ -96,15 +96,9 @@ void node_check_begin(struct node *node, struct node_check *check)
 void node_check_run(struct node_check *check)
 {
     check->disk = store_fs_sync(check->fs, check->fd);
-    if (check->disk != ERR_NONE) {
-        return;
-    }
-    check->result = node_snapshot_open(check->fs, check->part, &check->reader, &check->why);
-    if (check->result == ERR_NONE) {
-        check->result = node_snapshot_read_all(check->reader);
-        if (check->result != ERR_NONE) {
-            store_fail(&check->why, check->result, "%s", node_snapshot_problem(check->reader));
-        }
+    if (check->disk == ERR_NONE) {
+        check->result =
+            node_snapshot_load(check->fs, check->part, true, &check->reader, &check->why);
     }
 }
 

@@ -1,7 +1,5 @@
 /* The frame of every snapshot, and a snapshot made without a node: the beginning of a log that goes
  * on from a state that was written down. */
-#include <stdio.h>
-
 #include "raft/node/private.h"
 #include "raft/node/snapshot.h"
 
@@ -11,23 +9,16 @@ enum { BATCH_BYTES = 256 << 10 };
 static enum err read_voters(const struct store_fs *fs, const char *dir, struct buf *out,
                             struct store_error *why)
 {
-    char name[NODE_SNAPSHOT_NAME_MAX];
     char path[NODE_PATH_MAX];
     struct node_snapshot_reader *reader;
-    node_snapshot_name((struct raft_position){0, 0}, name);
-    snprintf(path, sizeof path, "%.*s/%s", NODE_PATH_MAX - 64, dir, name);
+    node_snapshot_path_in(dir, (struct raft_position){0, 0}, path);
     if (!store_fs_exists(fs, path)) {
         return ERR_NONE;
     }
-    TRY(node_snapshot_open(fs, path, &reader, why));
-    enum err e = node_snapshot_read_all(reader);
-    if (e != ERR_NONE) {
-        e = store_fail(why, e, "%s", node_snapshot_problem(reader));
-    } else {
-        buf_put_slice(out, node_snapshot_voters_value(reader));
-    }
+    TRY(node_snapshot_load(fs, path, true, &reader, why));
+    buf_put_slice(out, node_snapshot_voters_value(reader));
     node_snapshot_close(reader);
-    return e;
+    return ERR_NONE;
 }
 
 int64_t node_snapshot_add_header(struct buf *out, int32_t epoch, int64_t now_ms,
@@ -80,13 +71,11 @@ enum err node_snapshot_create(const struct store_fs *fs, const char *dir,
                               struct store_error *why)
 {
     ASSERT(contents->place.end_offset > 0);
-    char name[NODE_SNAPSHOT_NAME_MAX];
     char path[NODE_PATH_MAX];
     struct raft_position place = {contents->place.end_offset, contents->place.epoch};
     struct buf voters = {0};
     struct buf bytes = {0};
-    node_snapshot_name(place, name);
-    snprintf(path, sizeof path, "%.*s/%s", NODE_PATH_MAX - 64, dir, name);
+    node_snapshot_path_in(dir, place, path);
     enum err e = read_voters(fs, dir, &voters, why);
     if (e == ERR_NONE) {
         node_snapshot_build(contents, buf_slice(&voters), &bytes);

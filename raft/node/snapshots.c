@@ -11,12 +11,9 @@
 void node_snapshot_path(const struct node *node, struct raft_position place,
                         char path[NODE_PATH_MAX], char *part)
 {
-    char name[NODE_SNAPSHOT_NAME_MAX];
-    node_snapshot_name(place, name);
-    int room = NODE_PATH_MAX - 2 * NODE_SNAPSHOT_NAME_MAX;
-    snprintf(path, NODE_PATH_MAX, "%.*s/%s", room, node->log_dir, name);
+    node_snapshot_path_in(node->log_dir, place, path);
     if (part != NULL) {
-        snprintf(part, NODE_PATH_MAX, "%.*s/%s.part", room, node->log_dir, name);
+        snprintf(part, NODE_PATH_MAX, "%.*s.part", NODE_PATH_MAX - 32, path);
     }
 }
 

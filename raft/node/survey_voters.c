@@ -1,7 +1,5 @@
 /* Who votes, by a metadata log of a node that does not run: what its core would find when it
  * starts, without what starting changes. */
-#include <stdio.h>
-
 #include "base/mem.h"
 #include "raft/node/private.h"
 #include "raft/node/recover.h"
@@ -36,15 +34,10 @@ static enum err see_snapshots(const struct store_fs *fs, const char *log_dir, st
     TRY(node_snapshot_list(fs, log_dir, &list));
     bool read = false;
     for (int i = list.count - 1; i >= 0 && !read && list.items[i].offset > newest->offset; i--) {
-        char name[NODE_SNAPSHOT_NAME_MAX];
         char path[NODE_PATH_MAX];
         struct node_snapshot_reader *reader;
-        node_snapshot_name(list.items[i], name);
-        snprintf(path, sizeof path, "%.*s/%s", NODE_PATH_MAX - 64, log_dir, name);
-        if (node_snapshot_open(fs, path, &reader, NULL) != ERR_NONE) {
-            continue;
-        }
-        read = node_snapshot_read_all(reader) == ERR_NONE;
+        node_snapshot_path_in(log_dir, list.items[i], path);
+        read = node_snapshot_load(fs, path, true, &reader, NULL) == ERR_NONE;
         if (read && !slice_is_null(node_snapshot_voters_value(reader))) {
             buf_reset(&newest->value);
             buf_put_slice(&newest->value, node_snapshot_voters_value(reader));
