@@ -9,7 +9,8 @@
 
 #include "base/grow.h"
 #include "base/mem.h"
-#include "raft/node/private.h"
+#include "proto/kafka/field.h"
+#include "raft/node/codec.h"
 
 enum { WHY_MAX = 512, TIMEOUT_MAX_MS = 10 * 60 * 1000 };
 
@@ -57,23 +58,16 @@ int node_live_observers(const struct node *node, struct arena *arena, const int3
 static void *make_response(const struct node *node, const struct node_change_call *call, enum err e,
                            const char *why)
 {
-    void *response = wire_new(wire_response(call->api_key), call->arena);
-    struct slice message =
-        why == NULL ? SLICE_NULL : slice_str(arena_str(call->arena, slice_str(why)));
-    int16_t code = err_wire(e);
-    if (call->api_key == WIRE_API_ADD_RAFT_VOTER) {
-        struct wire_add_raft_voter_response *add = response;
-        add->error_code = code;
-        add->error_message = message;
-    } else if (call->api_key == WIRE_API_REMOVE_RAFT_VOTER) {
-        struct wire_remove_raft_voter_response *remove = response;
-        remove->error_code = code;
-        remove->error_message = message;
+    const struct wire_message *form = wire_response(call->api_key);
+    void *response = wire_new(form, call->arena);
+    wire_field_set(form, response, "ErrorCode", err_wire(e));
+    if (call->api_key != WIRE_API_UPDATE_RAFT_VOTER) {
+        *(struct slice *)wire_field_at(form, response, "ErrorMessage") =
+            why == NULL ? SLICE_NULL : slice_str(arena_str(call->arena, slice_str(why)));
     } else {
         struct wire_update_raft_voter_response *update = response;
         const struct node_address *address =
             node_address_find(&node->addresses, raft_leader(node->raft));
-        update->error_code = code;
         update->current_leader.leader_id = raft_leader(node->raft);
         update->current_leader.leader_epoch = raft_epoch(node->raft);
         if (address != NULL) {
@@ -266,12 +260,7 @@ static int64_t read_add(struct node_change_op *op)
     op->change = (struct raft_change){RAFT_CHANGE_ADD, key};
     op->entry = (struct wire_voters_record_voters){.voter_id = key.id,
                                                    .voter_directory_id = key.directory_id};
-    WIRE_ALLOC(op->entry.endpoints, voters_record_voters_endpoints, op->call.arena,
-               (int32_t)max_i64(wire->listeners_count, 0));
-    for (int i = 0; i < op->entry.endpoints_count; i++) {
-        op->entry.endpoints[i] = (struct wire_voters_record_voters_endpoints){
-            wire->listeners[i].name, wire->listeners[i].host, wire->listeners[i].port};
-    }
+    CODEC_COPY_LISTENERS(op->entry.endpoints, wire->listeners, op->call.arena);
     op->waits = wire->ack_when_committed; /* a voter that adds itself has to fetch meanwhile */
     return wire->timeout_ms;
 }
@@ -285,12 +274,7 @@ static struct wire_voters_record_voters update_entry(const struct node_change_ca
         .kraft_version_feature = {wire->kraft_version_feature.min_supported_version,
                                   wire->kraft_version_feature.max_supported_version},
     };
-    WIRE_ALLOC(entry.endpoints, voters_record_voters_endpoints, call->arena,
-               (int32_t)max_i64(wire->listeners_count, 0));
-    for (int i = 0; i < entry.endpoints_count; i++) {
-        entry.endpoints[i] = (struct wire_voters_record_voters_endpoints){
-            wire->listeners[i].name, wire->listeners[i].host, wire->listeners[i].port};
-    }
+    CODEC_COPY_LISTENERS(entry.endpoints, wire->listeners, call->arena);
     return entry;
 }
 
@@ -309,18 +293,6 @@ static int64_t read_remove(struct node_change_op *op)
         (struct raft_change){RAFT_CHANGE_REMOVE, {wire->voter_id, wire->voter_directory_id}};
     op->waits = true;
     return op->node->options.timers.request_timeout_ms;
-}
-
-static struct slice cluster_of(const struct node_change_call *call)
-{
-    switch (call->api_key) {
-    case WIRE_API_ADD_RAFT_VOTER:
-        return ((const struct wire_add_raft_voter_request *)call->body)->cluster_id;
-    case WIRE_API_REMOVE_RAFT_VOTER:
-        return ((const struct wire_remove_raft_voter_request *)call->body)->cluster_id;
-    default:
-        return ((const struct wire_update_raft_voter_request *)call->body)->cluster_id;
-    }
 }
 
 /* UpdateRaftVoter comes from a voter that believes in an epoch. */
@@ -345,8 +317,9 @@ static enum err check_epoch(const struct node *node, const struct node_change_ca
 static enum err check_request(const struct node *node, const struct node_change_call *call,
                               const char **why)
 {
-    struct slice cluster_id = cluster_of(call);
-    if (!slice_is_null(cluster_id) && !slice_eq_str(cluster_id, node->options.cluster_id)) {
+    const struct slice *cluster_id =
+        wire_field_at(wire_request(call->api_key), call->body, "ClusterId");
+    if (codec_check(node, *cluster_id, true) != ERR_NONE) {
         *why = "the request is for another cluster";
         return ERR_INCONSISTENT_CLUSTER_ID;
     }

@@ -54,17 +54,14 @@
         } \
     } while (0)
 
-/* Puts all listeners of the leader into a request: voters may dial different ones. */
-#define CODEC_PUT_LEADER(node, wire, leader_id, arena) \
+/* Copies an array of listeners into one of another message. The strings stay borrowed. */
+#define CODEC_COPY_LISTENERS(to, from, arena) \
     do { \
-        struct wire_voters_record_voters all_ = codec_listeners(node, leader_id, arena); \
-        (wire)->leader_endpoints_count = all_.endpoints_count; \
-        (wire)->leader_endpoints = ARENA_ARRAY(arena, (size_t)all_.endpoints_count, \
-                                               __typeof__(*(wire)->leader_endpoints)); \
-        for (int32_t i_ = 0; i_ < all_.endpoints_count; i_++) { \
-            (wire)->leader_endpoints[i_].name = all_.endpoints[i_].name; \
-            (wire)->leader_endpoints[i_].host = all_.endpoints[i_].host; \
-            (wire)->leader_endpoints[i_].port = all_.endpoints[i_].port; \
+        to##_count = (int32_t)max_i64(from##_count, 0); \
+        (to) = ARENA_ARRAY(arena, (size_t)to##_count, __typeof__(*(to))); \
+        for (int32_t i_ = 0; i_ < to##_count; i_++) { \
+            (to)[i_] = (__typeof__(*(to))){ \
+                .name = (from)[i_].name, .host = (from)[i_].host, .port = (from)[i_].port}; \
         } \
     } while (0)
 
@@ -79,7 +76,8 @@ struct node_endpoint {
     uint16_t port;
 };
 
-/* The listeners of a member, as far as they are known; only `endpoints` is to be used. */
+/* The listeners of a member, as far as they are known; only `endpoints` is to be used. A leader's
+ * requests have all of them, as voters may dial different ones. */
 struct wire_voters_record_voters codec_listeners(const struct node *node, int32_t id,
                                                  struct arena *arena);
 

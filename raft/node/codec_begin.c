@@ -13,7 +13,8 @@ const void *codec_begin_request(struct node *node, const struct raft_request *re
     partition->leader_id = request->leader_id;
     partition->leader_epoch = request->epoch;
     partition->voter_directory_id = request->u.begin.voter.directory_id;
-    CODEC_PUT_LEADER(node, wire, request->leader_id, arena);
+    struct wire_voters_record_voters leader = codec_listeners(node, request->leader_id, arena);
+    CODEC_COPY_LISTENERS(wire->leader_endpoints, leader.endpoints, arena);
     return wire;
 }
 

@@ -43,7 +43,8 @@ const void *codec_end_request(struct node *node, const struct raft_request *requ
     partition->leader_id = request->leader_id;
     partition->leader_epoch = request->epoch;
     encode_successors(&request->u.end, partition, arena);
-    CODEC_PUT_LEADER(node, wire, request->leader_id, arena);
+    struct wire_voters_record_voters leader = codec_listeners(node, request->leader_id, arena);
+    CODEC_COPY_LISTENERS(wire->leader_endpoints, leader.endpoints, arena);
     return wire;
 }
 

@@ -1,38 +1,22 @@
 /* The core's messages as Kafka's requests and responses. Each API has one topic with one partition;
  * errors of the envelope (cluster, topic) stand at the top of a response, those of the quorum in
  * the partition. */
+#include "proto/kafka/field.h"
 #include "raft/node/codec.h"
 
-int16_t node_rpc_api(enum raft_rpc rpc)
+struct node_rpc node_rpc_of(enum raft_rpc rpc)
 {
-    switch (rpc) {
-    case RAFT_RPC_VOTE:
-        return WIRE_API_VOTE;
-    case RAFT_RPC_BEGIN_EPOCH:
-        return WIRE_API_BEGIN_QUORUM_EPOCH;
-    case RAFT_RPC_END_EPOCH:
-        return WIRE_API_END_QUORUM_EPOCH;
-    case RAFT_RPC_FETCH:
-        return WIRE_API_FETCH;
-    case RAFT_RPC_FETCH_SNAPSHOT:
-        return WIRE_API_FETCH_SNAPSHOT;
-    }
-    UNREACHABLE();
-}
-
-int16_t node_rpc_version_max(enum raft_rpc rpc)
-{
-    switch (rpc) {
-    case RAFT_RPC_VOTE:
-        return 2; /* pre-vote */
-    case RAFT_RPC_BEGIN_EPOCH:
-    case RAFT_RPC_END_EPOCH:
-    case RAFT_RPC_FETCH_SNAPSHOT:
-        return 1; /* directory ids and endpoints */
-    case RAFT_RPC_FETCH:
-        return 18; /* the follower's high watermark */
-    }
-    UNREACHABLE();
+    /* Version 1 brings directory ids and endpoints, Vote 2 the pre-vote, and Fetch 18 the
+     * follower's high watermark. */
+    static const struct node_rpc all[] = {
+        [RAFT_RPC_VOTE] = {WIRE_API_VOTE, 2},
+        [RAFT_RPC_BEGIN_EPOCH] = {WIRE_API_BEGIN_QUORUM_EPOCH, 1},
+        [RAFT_RPC_END_EPOCH] = {WIRE_API_END_QUORUM_EPOCH, 1},
+        [RAFT_RPC_FETCH] = {WIRE_API_FETCH, 18},
+        [RAFT_RPC_FETCH_SNAPSHOT] = {WIRE_API_FETCH_SNAPSHOT, 1},
+    };
+    ASSERT((size_t)rpc < ARRAY_LEN(all));
+    return all[rpc];
 }
 
 const void *node_encode_request(struct node *node, const struct raft_request *request,
@@ -124,34 +108,12 @@ void node_reply(struct node *node, struct net_request *request,
  * before anything of it was understood; the arrays stay empty. */
 void node_reply_error(struct net_request *request, enum err error)
 {
-    const struct wire_message *message = wire_response(request->header.api_key);
-    void *response = wire_new(message, &request->arena);
-    int16_t code = err_wire(error);
-    switch (request->header.api_key) {
-    case WIRE_API_VOTE:
-        ((struct wire_vote_response *)response)->error_code = code;
-        break;
-    case WIRE_API_BEGIN_QUORUM_EPOCH:
-        ((struct wire_begin_quorum_epoch_response *)response)->error_code = code;
-        break;
-    case WIRE_API_END_QUORUM_EPOCH:
-        ((struct wire_end_quorum_epoch_response *)response)->error_code = code;
-        break;
-    case WIRE_API_FETCH:
-        ((struct wire_fetch_response *)response)->error_code = code;
-        break;
-    case WIRE_API_FETCH_SNAPSHOT:
-        if (error == ERR_UNKNOWN_TOPIC_OR_PARTITION) {
-            codec_snapshot_refuse_topic(request);
-            return;
-        }
-        ((struct wire_fetch_snapshot_response *)response)->error_code = code;
-        break;
-    case WIRE_API_DESCRIBE_QUORUM:
-        ((struct wire_describe_quorum_response *)response)->error_code = code;
-        break;
-    default:
-        UNREACHABLE();
+    int16_t api_key = request->header.api_key;
+    if (api_key == WIRE_API_FETCH_SNAPSHOT && error == ERR_UNKNOWN_TOPIC_OR_PARTITION) {
+        codec_snapshot_refuse_topic(request);
+        return;
     }
+    void *response = wire_new(wire_response(api_key), &request->arena);
+    wire_field_set(wire_response(api_key), response, "ErrorCode", err_wire(error));
     net_reply(request, response);
 }

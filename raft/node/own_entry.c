@@ -4,7 +4,7 @@
  */
 #include "base/mem.h"
 #include "raft/node/change.h"
-#include "raft/node/private.h"
+#include "raft/node/codec.h"
 
 enum {
     RETRY_MS = 1000,
@@ -18,6 +18,7 @@ struct node_own_entry {
     struct node *node;
     struct net_client *client; /* to the leader */
     struct net_call *call;
+    int16_t api; /* of that call */
     enum wish asked; /* under way */
     int32_t asked_epoch;
     int32_t reported; /* the epoch whose leader knows of this static voter; 0: none */
@@ -98,16 +99,8 @@ static void on_answer(void *arg, enum err e, const void *response, struct net_re
     (void)raw;
     own->call = NULL;
     struct slice why = SLICE_NULL;
-    if (e == ERR_NONE && (own->asked == WISH_UPDATE || own->asked == WISH_REPORT)) {
-        e = (enum err)((const struct wire_update_raft_voter_response *)response)->error_code;
-    } else if (e == ERR_NONE && own->asked == WISH_LEAVE) {
-        const struct wire_remove_raft_voter_response *remove = response;
-        e = (enum err)remove->error_code;
-        why = remove->error_message;
-    } else if (e == ERR_NONE) {
-        const struct wire_add_raft_voter_response *add = response;
-        e = (enum err)add->error_code;
-        why = add->error_message;
+    if (e == ERR_NONE) {
+        e = wire_error(wire_response(own->api), response, false, &why);
     }
     answered(own, e, why);
 }
@@ -139,12 +132,7 @@ static const void *update_request(const struct node_own_entry *own, struct arena
     wire->current_leader_epoch = raft_epoch(node->raft);
     wire->voter_id = entry.voter_id;
     wire->voter_directory_id = entry.voter_directory_id;
-    WIRE_ALLOC(wire->listeners, update_raft_voter_request_listeners, arena,
-               own->node->advertised_count);
-    for (int i = 0; i < own->node->advertised_count; i++) {
-        wire->listeners[i] = (struct wire_update_raft_voter_request_listeners){
-            entry.endpoints[i].name, entry.endpoints[i].host, entry.endpoints[i].port};
-    }
+    CODEC_COPY_LISTENERS(wire->listeners, entry.endpoints, arena);
     wire->kraft_version_feature.max_supported_version = NODE_KRAFT_VERSION_MAX;
     return wire;
 }
@@ -157,12 +145,7 @@ static const void *join_request(const struct node_own_entry *own, struct arena *
     wire->timeout_ms = ADD_TIMEOUT_MS;
     wire->voter_id = entry.voter_id;
     wire->voter_directory_id = entry.voter_directory_id;
-    WIRE_ALLOC(wire->listeners, add_raft_voter_request_listeners, arena,
-               own->node->advertised_count);
-    for (int i = 0; i < own->node->advertised_count; i++) {
-        wire->listeners[i] = (struct wire_add_raft_voter_request_listeners){
-            entry.endpoints[i].name, entry.endpoints[i].host, entry.endpoints[i].port};
-    }
+    CODEC_COPY_LISTENERS(wire->listeners, entry.endpoints, arena);
     return wire;
 }
 
@@ -228,6 +211,7 @@ static void ask_leader(struct node_own_entry *own, enum wish wish, struct uuid f
         args.request = join_request(own, &arena);
         args.timeout_ms += ADD_TIMEOUT_MS;
     }
+    own->api = args.api;
     own->call = net_call(own->client, &args);
     arena_fini(&arena);
 }
