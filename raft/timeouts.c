@@ -23,9 +23,14 @@ int64_t raft_timeout_ms(const struct raft *raft, int64_t configured_ms)
     return configured_ms << max_i64(raft->pace.level - PLAIN_EPOCHS, 0);
 }
 
+int64_t raft_recent_ms(const struct raft *raft)
+{
+    return raft->options.fetch_timeout_ms * 3 / 2;
+}
+
 int64_t raft_check_quorum_timeout_ms(const struct raft *raft)
 {
-    return raft_timeout_ms(raft, raft->options.fetch_timeout_ms * 3 / 2);
+    return raft_timeout_ms(raft, raft_recent_ms(raft));
 }
 
 static void set_level(struct raft_pace *pace, int64_t level)

@@ -81,41 +81,39 @@ static enum err check_batches(struct slice records, int64_t from, int64_t to)
     return ERR_NONE;
 }
 
+static void answer_records(struct node *node, const struct node_parked *parked,
+                           const struct raft_response *response)
+{
+    ASSERT(response->rpc == RAFT_RPC_FETCH);
+    const struct raft_fetch_response *fetch = &response->u.fetch;
+    uint32_t bytes_max = (uint32_t)min_i64(max_i64(parked->bytes_max, 0), NODE_FETCH_BYTES_MAX);
+    struct slice records;
+    enum err e = node_log_read(node, fetch->from, fetch->to, bytes_max, &records);
+    /* A sole voter goes on: its memory has the last copy, which its next snapshot saves. */
+    if (e == ERR_NONE && raft_voters(node->raft)->count > 1) {
+        e = check_batches(records, fetch->from, fetch->to);
+    }
+    if (node_succeeded(node, e, "the metadata log cannot be read")) {
+        node_reply(node, parked->request, response, records);
+    } else {
+        node_reply_error(parked->request, ERR_UNKNOWN_SERVER_ERROR);
+    }
+}
+
 void node_answer(struct node *node, const struct raft_answer *answer)
 {
     struct node_parked *parked = map_remove(&node->parked, MAP_KEY(answer->token));
     ASSERT(parked != NULL);
     const struct raft_response *response = &answer->response;
-    struct slice records = SLICE_NULL;
     if (response->leader_epoch < 0) {
         /* Apache Kafka backs off only if the error is at the top. */
         node_reply_error(parked->request, response->error);
-        mem_free(parked);
-        return;
-    }
-    if (response->rpc == RAFT_RPC_FETCH_SNAPSHOT && response->error == ERR_NONE) {
+    } else if (response->rpc == RAFT_RPC_FETCH_SNAPSHOT && response->error == ERR_NONE) {
         answer_piece(node, parked, response);
-        mem_free(parked);
-        return;
+    } else if (response->rpc == RAFT_RPC_FETCH && response->error == ERR_NONE) {
+        answer_records(node, parked, response);
+    } else {
+        node_reply(node, parked->request, response, SLICE_NULL);
     }
-    if (response->rpc == RAFT_RPC_FETCH && response->error == ERR_NONE) {
-        uint32_t bytes_max = (uint32_t)min_i64(max_i64(parked->bytes_max, 0), NODE_FETCH_BYTES_MAX);
-        enum err e =
-            node_log_read(node, response->u.fetch.from, response->u.fetch.to, bytes_max, &records);
-        const struct node_voter *voters;
-        /* A sole voter goes on: its memory has the last copy, which its next snapshot saves. */
-        if (e == ERR_NONE && node_voters(node, &voters) > 1) {
-            e = check_batches(records, response->u.fetch.from, response->u.fetch.to);
-        }
-        if (e != ERR_NONE) {
-            node_reply_error(parked->request, ERR_UNKNOWN_SERVER_ERROR);
-            mem_free(parked);
-            if (!node_is_short(node, e)) {
-                node_break(node, e, "the metadata log cannot be read");
-            }
-            return;
-        }
-    }
-    node_reply(node, parked->request, response, records);
     mem_free(parked);
 }

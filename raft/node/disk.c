@@ -82,17 +82,11 @@ static void finish_save(void *arg)
     node->saved = result == ERR_NONE ? save->file.state : node->saved;
     mem_free(save);
     node->saving = false;
-    if (!node->closed) {
-        if (node_is_short(node, result)) {
-            /* The effect is still there. */
-        } else if (result != ERR_NONE) {
-            node_break(node, result, "quorum-state cannot be written");
-        } else {
-            struct node_effect *effect = node_effect_first(node);
-            ASSERT(effect->update.save);
-            effect->update.save = false;
-            node_pump(node);
-        }
+    if (!node->closed && node_succeeded(node, result, "quorum-state cannot be written")) {
+        struct node_effect *effect = node_effect_first(node);
+        ASSERT(effect->update.save);
+        effect->update.save = false;
+        node_pump(node);
     }
     node_unref(node);
 }
@@ -165,18 +159,13 @@ static void finish_name(void *arg)
     enum err result = work->result;
     mem_free(work);
     node->snapshots.naming = false;
-    if (!node->closed) {
-        if (node_is_short(node, result)) {
-            /* The effect is still there. */
-        } else if (result != ERR_NONE) {
-            node_break(node, result, "a snapshot of the leader cannot be given its name");
-        } else {
-            struct node_effect *effect = node_effect_first(node);
-            ASSERT(effect->update.install);
-            node->snapshots.download.open = false;
-            effect->named = true;
-            node_pump(node);
-        }
+    if (!node->closed &&
+        node_succeeded(node, result, "a snapshot of the leader cannot be given its name")) {
+        struct node_effect *effect = node_effect_first(node);
+        ASSERT(effect->update.install);
+        node->snapshots.download.open = false;
+        effect->named = true;
+        node_pump(node);
     }
     node_unref(node);
 }
@@ -247,11 +236,7 @@ static void finish_cut(void *arg)
     node->log.cutting = false;
     if (!node->closed && !node->broken) {
         node_synced_lowered(node, &cut->note);
-        if (node_is_short(node, result)) {
-            /* The effect is still there. */
-        } else if (result != ERR_NONE) {
-            node_break(node, result, "the metadata log cannot be cut");
-        } else {
+        if (node_succeeded(node, result, "the metadata log cannot be cut")) {
             ASSERT(store_log_end_offset(node->log.store) == cut->to);
             node->log.synced = cut->to;
             log_was_cut(node);
@@ -305,11 +290,7 @@ static void finish_sync(void *arg)
     } else {
         int64_t offset = sync->flush.offset;
         enum err e = store_log_flush_done(node->log.store, &sync->flush);
-        if (node_is_short(node, e)) {
-            /* It is synced again. */
-        } else if (e != ERR_NONE) {
-            node_break(node, e, "the metadata log cannot be synced");
-        } else {
+        if (node_succeeded(node, e, "the metadata log cannot be synced")) {
             histogram_add(&node->syncs, net_now_us(node->options.loop) - sync->since_us);
             node->log.synced = max_i64(node->log.synced, offset);
             node->log.unsynced_bytes -= node->log.flushing_bytes;
@@ -333,11 +314,8 @@ void node_disk_sync(struct node *node)
     }
     struct sync *sync = MEM_NEW(struct sync);
     enum err e = store_log_flush_begin(log->store, &sync->flush);
-    if (e != ERR_NONE) {
+    if (!node_succeeded(node, e, "the metadata log cannot be synced")) {
         mem_free(sync);
-        if (!node_is_short(node, e)) {
-            node_break(node, e, "the metadata log cannot be synced");
-        }
         return;
     }
     sync->node = node;

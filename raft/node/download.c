@@ -52,14 +52,7 @@ static bool write_piece(struct node *node, const struct raft_download *piece, st
         ASSERT(download->open);
         e = store_fs_pwrite(node->options.fs, download->fd, bytes, (uint64_t)piece->position);
     }
-    if (node_is_short(node, e)) {
-        return false;
-    }
-    if (e != ERR_NONE) {
-        node_break(node, e, "a snapshot of the leader cannot be written");
-        return false;
-    }
-    return true;
+    return node_succeeded(node, e, "a snapshot of the leader cannot be written");
 }
 
 bool node_download_obey(struct node *node, const struct raft_download *download, struct slice bytes)

@@ -30,7 +30,8 @@ enum err node_file_read(struct node_file *file, size_t count) MUST_USE;
 enum err node_file_read_batch(struct node_file *file, size_t size, int64_t base_offset,
                               struct wire_batch *batch) MUST_USE;
 
-/* The base offsets of a log's segments, ascending. The caller frees `bases`, also after an error. */
+/* The base offsets of a log's segments, ascending. The caller frees `bases`, also after an error.
+ */
 struct node_segments {
     int64_t *bases;
     size_t count;

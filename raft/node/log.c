@@ -84,12 +84,8 @@ bool node_log_append(struct node *node, struct slice batches)
     }
     if (e == ERR_NONE) {
         node->log.unsynced_bytes += (int64_t)batches.len;
-        return true;
     }
-    if (!node_is_short(node, e)) {
-        node_break(node, e, "the metadata log cannot be written");
-    }
-    return false;
+    return node_succeeded(node, e, "the metadata log cannot be written");
 }
 
 static void run_empty_trash(void *arg)
@@ -109,14 +105,10 @@ static void empty_trash(struct node *node)
 void node_log_trim(struct node *node, int64_t start)
 {
     enum err e = store_log_set_start(node->log.store, start);
-    if (node_is_short(node, e)) {
-        return; /* the next trim takes this one along */
+    /* If the node is short, the next trim takes this one along. */
+    if (node_succeeded(node, e, "the metadata log cannot be trimmed")) {
+        empty_trash(node);
     }
-    if (e != ERR_NONE) {
-        node_break(node, e, "the metadata log cannot be trimmed");
-        return;
-    }
-    empty_trash(node);
 }
 
 void node_log_roll(struct node *node)
@@ -125,9 +117,7 @@ void node_log_roll(struct node *node)
         return; /* one segment more or less */
     }
     enum err e = store_log_roll(node->log.store, net_wall_ms(node->options.loop));
-    if (e != ERR_NONE && !node_is_short(node, e)) {
-        node_break(node, e, "a segment of the metadata log cannot be begun");
-    }
+    node_succeeded(node, e, "a segment of the metadata log cannot be begun");
 }
 
 /* ---- reading ---- */

@@ -58,7 +58,8 @@ void node_log_reader_seek(struct node_log_reader *reader, int64_t offset)
 {
     node_file_close(&reader->file);
     reader->current = 0;
-    while (reader->current + 1 < reader->segments.count && reader->segments.bases[reader->current + 1] <= offset) {
+    while (reader->current + 1 < reader->segments.count &&
+           reader->segments.bases[reader->current + 1] <= offset) {
         reader->current++;
     }
     reader->from = offset;

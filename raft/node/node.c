@@ -24,6 +24,9 @@ static void copy_voters(struct node *node, const struct node_options *options)
     node->options.voters = voters;
 }
 
+/* An option of 0 takes its default. */
+#define DEFAULT(option, value) ((option) = (option) == 0 ? (value) : (option))
+
 static void copy_options(struct node *node, const struct node_options *options)
 {
     node->options = *options;
@@ -33,42 +36,19 @@ static void copy_options(struct node *node, const struct node_options *options)
     node->options.listener_name = arena_str(&node->arena, slice_str(listener));
     copy_voters(node, options);
     struct node_timers *timers = &node->options.timers;
-    static const struct node_timers defaults = {1000, 2000, 2000, 20, 1000};
-    if (timers->election_timeout_ms == 0) {
-        timers->election_timeout_ms = defaults.election_timeout_ms;
-    }
-    if (timers->fetch_timeout_ms == 0) {
-        timers->fetch_timeout_ms = defaults.fetch_timeout_ms;
-    }
-    if (timers->request_timeout_ms == 0) {
-        timers->request_timeout_ms = defaults.request_timeout_ms;
-    }
-    if (timers->retry_backoff_ms == 0) {
-        timers->retry_backoff_ms = defaults.retry_backoff_ms;
-    }
-    if (timers->election_backoff_max_ms == 0) {
-        timers->election_backoff_max_ms = defaults.election_backoff_max_ms;
-    }
-    if (node->options.fetch_bytes == 0) {
-        node->options.fetch_bytes = NODE_READ_BYTES;
-    }
-    if (node->options.fetch_snapshot_bytes == 0) {
-        node->options.fetch_snapshot_bytes = NODE_READ_BYTES;
-    }
+    DEFAULT(timers->election_timeout_ms, 1000);
+    DEFAULT(timers->fetch_timeout_ms, 2000);
+    DEFAULT(timers->request_timeout_ms, 2000);
+    DEFAULT(timers->retry_backoff_ms, 20);
+    DEFAULT(timers->election_backoff_max_ms, 1000);
+    DEFAULT(node->options.fetch_bytes, NODE_READ_BYTES);
+    DEFAULT(node->options.fetch_snapshot_bytes, NODE_READ_BYTES);
     struct node_retention *retention = &node->options.retention;
     struct store_log_config log = STORE_LOG_CONFIG_DEFAULT;
-    if (retention->bytes == 0) {
-        retention->bytes = 100 << 20;
-    }
-    if (retention->ms == 0) {
-        retention->ms = INT64_C(7) * 24 * 3600 * 1000;
-    }
-    if (retention->segment_bytes == 0) {
-        retention->segment_bytes = log.segment_bytes;
-    }
-    if (retention->segment_ms == 0) {
-        retention->segment_ms = log.segment_ms;
-    }
+    DEFAULT(retention->bytes, 100 << 20);
+    DEFAULT(retention->ms, INT64_C(7) * 24 * 3600 * 1000);
+    DEFAULT(retention->segment_bytes, log.segment_bytes);
+    DEFAULT(retention->segment_ms, log.segment_ms);
 }
 
 static struct raft_voter_set static_voters(const struct node *node)

@@ -18,7 +18,7 @@ struct node_own_entry {
     struct node *node;
     struct net_client *client; /* to the leader */
     struct net_call *call;
-    int16_t api; /* of that call */
+    int16_t api;     /* of that call */
     enum wish asked; /* under way */
     int32_t asked_epoch;
     int32_t reported; /* the epoch whose leader knows of this static voter; 0: none */

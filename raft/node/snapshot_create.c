@@ -51,8 +51,8 @@ void node_snapshot_build(const struct node_snapshot_contents *contents, struct s
                          struct buf *out)
 {
     int64_t now_ms = contents->place.append_timestamp_ms;
-    struct wire_snapshot_header_record header = {
-        .last_contained_log_timestamp = contents->place.end_offset > 0 ? now_ms : 0};
+    struct wire_snapshot_header_record header = {.last_contained_log_timestamp =
+                                                     contents->place.end_offset > 0 ? now_ms : 0};
     struct raft_position at = {.epoch = contents->place.epoch};
     at.offset = node_snapshot_add_header(out, at.epoch, now_ms, &header, voters);
     for (size_t i = 0; i < contents->count;) {

@@ -63,7 +63,8 @@ static enum err read_batch(struct node_snapshot_reader *reader, struct wire_batc
     TRY(node_file_read_batch(file, size, reader->next_offset, batch));
     /* Not under the CRC, but the same everywhere: that of the last record contained. */
     if (file->position > 0 && batch->leader_epoch != reader->epoch) {
-        return node_file_corrupt(file, "a batch has epoch %d, not %d", batch->leader_epoch, reader->epoch);
+        return node_file_corrupt(file, "a batch has epoch %d, not %d", batch->leader_epoch,
+                                 reader->epoch);
     }
     reader->epoch = batch->leader_epoch;
     return ERR_NONE;
@@ -80,7 +81,8 @@ static enum err see_record(struct node_snapshot_reader *reader, const struct wir
         return node_file_corrupt(file, "a control record has no type");
     }
     if (first != (type == WIRE_CONTROL_SNAPSHOT_HEADER)) {
-        return node_file_corrupt(file, first ? "a snapshot must begin with its header" : "a second header");
+        return node_file_corrupt(file, first ? "a snapshot must begin with its header"
+                                             : "a second header");
     }
     if (first && wire_decode(&wire_msg_snapshot_header_record, 0, record->value, &reader->arena,
                              &reader->header) != ERR_NONE) {
@@ -131,7 +133,8 @@ enum err node_snapshot_next(struct node_snapshot_reader *reader, struct node_bat
     struct node_file *file = &reader->file;
     *got = false;
     if (file->position == file->size) {
-        return reader->footer ? ERR_NONE : node_file_corrupt(file, "the footer is missing: it is torn");
+        return reader->footer ? ERR_NONE
+                              : node_file_corrupt(file, "the footer is missing: it is torn");
     }
     if (reader->footer) {
         return node_file_corrupt(file, "there is something behind the footer");

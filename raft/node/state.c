@@ -103,3 +103,12 @@ bool node_is_short(struct node *node, enum err e)
     net_timer_set(&node->again, AGAIN_MS);
     return true;
 }
+
+bool node_succeeded(struct node *node, enum err e, const char *why)
+{
+    ASSERT(why != NULL);
+    if (e != ERR_NONE && !node_is_short(node, e)) {
+        node_break(node, e, why);
+    }
+    return e == ERR_NONE;
+}
