@@ -136,6 +136,20 @@ static void follow_as_itself(struct core *core)
     ck_assert_int_eq(await_fetch(core, LEADER).request.u.fetch.replica.id, SELF);
 }
 
+START_TEST(test_beside_a_leader_a_voter_is_queried_only_until_it_responds)
+{
+    struct core core;
+    follow_as_itself(&core);
+    int64_t until_ms = core.now_ms + 1000;
+    while (core.now_ms < until_ms) {
+        core_wait(&core);
+        ck_assert(core.now_ms >= until_ms || core_sent(&core, 3, RAFT_RPC_FETCH) == NULL);
+    }
+    await_fetch(&core, 3); /* the leader has gone silent */
+    core_fini(&core);
+}
+END_TEST
+
 /* Each response has a record that the leader appended during the last sync. */
 START_TEST(test_a_slow_disk_recovers_without_an_empty_response)
 {
@@ -246,6 +260,7 @@ RUN_SUITE("recovery", test_a_new_quorum_waits_for_all_voters_without_a_timeout,
           test_empty_voters_of_a_later_epoch_form_a_quorum_after_it,
           test_an_imported_snapshot_waits_only_for_a_longer_log,
           test_a_log_without_quorum_state_needs_no_recovery,
+          test_beside_a_leader_a_voter_is_queried_only_until_it_responds,
           test_a_slow_disk_recovers_without_an_empty_response,
           test_an_older_leader_shows_its_log_end_by_an_empty_response,
           test_only_one_or_two_static_voters_need_no_recovery,
