@@ -14,7 +14,7 @@ static struct health_own_controller observe(const struct controller_server *s)
         .has_full_disk = daemon_space_state(s->space).full,
         .has_live_leader = quorum.leader_id >= 0 && node_leader_silence_ms(s->node) < timeout_ms,
         .is_recovering = quorum.is_recovering,
-        .is_joining = s->config.auto_join && !controller_is_voter(&s->registration),
+        .is_joining = quorum.joins && !controller_is_voter(&s->registration),
         .knows_high_watermark = quorum.high_watermark >= 0};
 }
 

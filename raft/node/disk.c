@@ -79,6 +79,9 @@ static void finish_save(void *arg)
     struct save *save = arg;
     struct node *node = save->node;
     enum err result = save->file.result;
+    if (node->returns && !save->file.state.is_recovering) {
+        node_own_entry_poke(node);
+    }
     node->saved = result == ERR_NONE ? save->file.state : node->saved;
     mem_free(save);
     node->saving = false;

@@ -110,6 +110,9 @@ static enum err make_raft(struct node *node, struct store_error *why)
         e = node_state_write(node, &boot.boot.hard_state);
     }
     node->saved = boot.boot.hard_state;
+    node->returns = node->options.may_return && node->saved.is_recovering &&
+                    boot.boot.voters_count > 0 && boot.voters[0].offset < 0 &&
+                    boot.voters[0].set.count > 1;
     if (e == ERR_NONE && boot.boot.voters_count == 0 && node->options.voter_count == 0) {
         e = store_fail(why, ERR_CONFIG,
                        "no voters in the log, no bootstrap snapshot, and neither "

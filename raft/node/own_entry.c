@@ -1,7 +1,10 @@
 /* What a controller does about its own place among the voters (KIP-853, KIP-1186): a voter whose
  * record says another address than it has tells the leader; a controller that is no voter asks to
  * become one, if it is set up so, after the voter that it was before it lost its disk is removed.
- */
+ *
+ * One of several first voters that is formatted again has its listed directory id, which the quorum
+ * may have replaced since. It then takes the place of the voter with its node id, once. Otherwise
+ * containers that are recreated one by one would all become observers. */
 #include "base/mem.h"
 #include "raft/node/change.h"
 #include "raft/node/codec.h"
@@ -22,6 +25,7 @@ struct node_own_entry {
     enum wish asked; /* under way */
     int32_t asked_epoch;
     int32_t reported; /* the epoch whose leader knows of this static voter; 0: none */
+    bool replaces;    /* it has asked to remove its former disk */
     enum err told;    /* the last error that was logged */
 };
 
@@ -49,11 +53,12 @@ static enum wish decide(const struct node_own_entry *own, struct uuid *former)
     const struct raft_voter_set *voters = raft_voters(node->raft);
     int at = raft_voter_set_find(voters, (struct raft_key){options->node_id, UUID_ZERO});
     if (at < 0) {
-        return options->auto_join ? WISH_JOIN : WISH_NOTHING;
+        return options->auto_join || (node->returns && own->replaces) ? WISH_JOIN : WISH_NOTHING;
     }
     *former = voters->voters[at].directory_id;
     if (!uuid_eq(*former, options->directory_id)) {
-        return options->auto_join ? WISH_LEAVE : WISH_NOTHING;
+        bool has_returned = node->returns && !node->saved.is_recovering;
+        return options->auto_join || has_returned ? WISH_LEAVE : WISH_NOTHING;
     }
     struct arena arena = {0};
     struct wire_voters_record_voters entry = node_voters_own(own->node, &arena);
@@ -226,6 +231,8 @@ static void look(void *arg)
     look_again(own, (int64_t)node->options.timers.fetch_timeout_ms * LOOK_AGAIN_TIMEOUTS);
     struct uuid former = UUID_ZERO;
     enum wish wish = decide(own, &former);
+    own->replaces |= wish == WISH_LEAVE;
+    node->returns &= node->saved.is_recovering || wish == WISH_LEAVE || wish == WISH_JOIN;
     int32_t leader_id = raft_leader(node->raft);
     if (wish == WISH_NOTHING || leader_id == RAFT_NOBODY) {
         return;

@@ -344,5 +344,10 @@ def a_volume_keeps_the_new_directory_id_that_it_got_from(release: str) -> None:
 
         wait_for(lambda: own in voters(), 60, "the new voter")
 
+        lost.kill()  # without the mark it has the listed directory id, which is no voter now
+        lost.wipe()
+        lost.start()
+        wait_for(lambda: "3" * 21 + "A" in voters(), 60, "the listed voter")
+
 
 main(own_clusters=True)
