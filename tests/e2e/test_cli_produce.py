@@ -15,65 +15,65 @@ MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE = 10, 18
 
 
 class Link(Front):
-    def __init__(self, ports: list[int], bytes_a_second: float) -> None:
-        self.bytes_a_second = bytes_a_second
+    """Responds with `refusal` to a batch that is too large."""
+
+    def __init__(self, ports: list[int], bytes_a_second: float, refusal: int) -> None:
+        self.bytes_a_second, self.refusal = bytes_a_second, refusal
         self.sizes: list[int] = []
+        self.refusals = 0
         super().__init__(ports)
 
-    def respond(self, request: Request, forward: Callable[[], bytes]) -> bytes:
-        if request.api == "Produce":
-            self.sizes.append(len(request.frame))
-            time.sleep(len(request.frame) / self.bytes_a_second)
-        return forward()
-
-
-class SmallSegments(Link):
-    """Apache Kafka has another error for a batch that is larger than segment.bytes."""
+    def count_refusal(self, response: Any) -> None:
+        for result in response["Responses"][0]["PartitionResponses"]:
+            if result["ErrorCode"] == MESSAGE_TOO_LARGE:
+                result["ErrorCode"] = self.refusal
+                self.refusals += 1
 
     def respond(self, request: Request, forward: Callable[[], bytes]) -> bytes:
-        def edit(response: Any) -> None:
-            for result in response["Responses"][0]["PartitionResponses"]:
-                if result["ErrorCode"] == MESSAGE_TOO_LARGE:
-                    result["ErrorCode"] = RECORD_LIST_TOO_LARGE
-        body = super().respond(request, forward)
-        return edited(body, "Produce", request.version, edit) if request.api == "Produce" else body
+        if request.api != "Produce":
+            return forward()
+        self.sizes.append(len(request.frame))
+        time.sleep(len(request.frame) / self.bytes_a_second)
+        return edited(forward(), "Produce", request.version, self.count_refusal)
 
 
-def sizes_of(cluster: Cluster, size: int, *settings: str, bytes_a_second: float = float("inf"),
-             timeout_s: int = 90, kind: type[Link] = Link) -> list[int]:
-    """Of the requests that have stored so many bytes, each line once and in order."""
+def produce(cluster: Cluster, size: int, *settings: str, bytes_a_second: float = float("inf"),
+            timeout_s: int = 90, refusal: int = MESSAGE_TOO_LARGE) -> Link:
+    """Stores so many bytes, each line once and in order."""
     topic = topic_of(cluster, "sized", "--partitions", "1", *settings)
     text = "".join(f"{n:0{LINE_BYTES - 1}}\n" for n in range(size // LINE_BYTES))
-    with closing(kind(cluster.awake_ports(), bytes_a_second)) as link:
+    with closing(Link(cluster.awake_ports(), bytes_a_second, refusal)) as link:
         craft("produce", topic, "--timeout", str(timeout_s), "-b", link.bootstrap, text=text)
     is_same = at(cluster, "consume", topic, "--from-beginning", "--until-end")[0] == text
     assert is_same, "the topic differs from the input"
-    return link.sizes
+    return link
 
 
 @case
 def batches_grow_on_a_quick_link(cluster: Cluster) -> None:
-    """Each of the three smaller sizes can fill the queue of 32 MiB before its first response."""
-    sizes = sizes_of(cluster, 104 << 20)
+    """Also those that were read before the first response."""
+    sizes = produce(cluster, 12 << 20).sizes
     assert sizes[0] <= SMALL and 900_000 < max(sizes) < 1 << 20, sizes
 
 
 @case
 def they_stay_small_on_a_link_that_needs_two_timeouts_for_a_large_one(cluster: Cluster) -> None:
-    sizes = sizes_of(cluster, 400_000, bytes_a_second=100_000, timeout_s=15)
+    sizes = produce(cluster, 400_000, bytes_a_second=100_000, timeout_s=15).sizes
     assert max(sizes) <= SMALL, sizes
 
 
 @case
 def one_refusal_teaches_the_limit_of_the_topic(cluster: Cluster) -> None:
-    sizes = sizes_of(cluster, 40 << 20, "--config", "max.message.bytes=200000")
-    assert 1 <= sum(size > 201_000 for size in sizes) <= 3, sizes
+    link = produce(cluster, 12 << 20, "--config", "max.message.bytes=200000")
+    assert 1 <= link.refusals <= 3, link.sizes
 
 
 @case
 def so_does_one_for_the_size_of_a_segment(cluster: Cluster) -> None:
-    sizes = sizes_of(cluster, 2 << 20, "--config", "max.message.bytes=50000", kind=SmallSegments)
-    assert 1 <= sum(size > 51_000 for size in sizes) <= 6, sizes
+    """Apache Kafka has another error for a batch that is larger than segment.bytes."""
+    link = produce(cluster, 2 << 20, "--config", "max.message.bytes=50000",
+                   refusal=RECORD_LIST_TOO_LARGE)
+    assert 1 <= link.refusals <= 6, link.sizes
 
 
 main()
