@@ -8,8 +8,8 @@ It runs tests with the next seeds until COUNT transactions (100,000) have sent r
 Every test must be valid. With CRAFT_SIZE=small it runs one short test.
 
 With --cloud each sync takes 1 ms more, and producers fill a window of two requests. The brokers'
-logs must then show in every test that they held such windows; the short one only counts, since it
-holds few.
+logs must then show in every test that they took their paths for such disks; the short one only
+counts, since it holds few windows.
 
 With --long the faults are cuts, pauses and withheld connections of 5 to 120 s, the nodes have their
 default timeouts, every second producer is steady, and COUNT is 20,000.
@@ -47,7 +47,9 @@ LOAD = ("--workload txn --set broker.session.timeout.ms=3000 "
 # A fetch for each commit would take more CPU time than the transactions.
 HEAVY = "--rate 2000 --consumer queued.min.messages=1".split()
 CLOUD = "--with cloud-disks,pipeline --producer max.in.flight=2".split()
-HELD_WINDOW = rb"requests are held .* transactional=1"  # a broker's debug line
+# A broker's debug line for each path. A fetcher logs its line once a second at most.
+CLOUD_PATHS = {"held windows of transactional requests": rb"requests are held .* transactional=1",
+               "fetches beside a sync": rb"fetcher: goes on beside a sync"}
 
 LONG_COUNT = 20_000
 LONG_S = 30 if IS_SMALL else 480
@@ -105,11 +107,13 @@ def schedule() -> list[dict[str, Any]]:
     return faults
 
 
-def held_windows(out: str) -> int:
-    count = sum(len(re.findall(HELD_WINDOW, log.read_bytes()))
-                for log in Path(out).glob("*/broker-*.log"))
-    print(f"logged: {count:,} held windows of transactional requests", flush=True)
-    return count
+def took_cloud_paths(out: str) -> bool:
+    counts: Counter[str] = Counter()
+    for log in Path(out).glob("*/broker-*.log"):
+        text = log.read_bytes()
+        counts.update({path: len(re.findall(line, text)) for path, line in CLOUD_PATHS.items()})
+    print("logged:", ", ".join(f"{counts[path]:,} {path}" for path in CLOUD_PATHS), flush=True)
+    return all(counts[path] for path in CLOUD_PATHS)
 
 
 def main() -> int:
@@ -132,8 +136,8 @@ def main() -> int:
              out, *load, *words[2:]]).returncode
         if status != 0:
             return status
-        if is_cloud and not held_windows(out) and not IS_SMALL:
-            sys.exit(f"the brokers have held no window: {out}")
+        if is_cloud and not took_cloud_paths(out) and not IS_SMALL:
+            sys.exit(f"the brokers have not taken every path for a cloud disk: {out}")
         history, = glob.glob(f"{glob.escape(out)}/*/history.edn")
         ends.update(write.end for write in series.writes(history))
         shutil.rmtree(out)

@@ -66,7 +66,7 @@ PARTITION_TESTS = [
          "responses, moves, kills and pauses, no committed record is missing and no aborted one is "
          "visible.", small=Small(34), builds=READY, seeds=100, needs="root"),
     Step("jepsen-once-cloud", "tests/jepsen_once.py --cloud SEED",
-         "The same with syncs of over 1 ms, where brokers hold requests.",
+         "The same with syncs of over 1 ms, where brokers hold requests and fetch beside a sync.",
          small=Small(34), builds=READY, seeds=100, needs="root"),
     Step("jepsen-once-long", "tests/jepsen_once.py --long SEED",
          "The same in 20,000 transactions, also of steady producers, under cuts, pauses and "

@@ -669,7 +669,7 @@ static void copy_on(struct replica_move *move)
     enum err e = read_piece(move);
     if (e == ERR_NONE) {
         broker_throttle_take(throttle, (int64_t)move->read.length, now_ms);
-        disk_watchdog_note_load(move->view.to, move->read.length);
+        disk_watchdog_note_copy(move->view.to, move->read.length);
         work(move, copy_piece, work_done);
     } else if (e != ERR_WOULD_BLOCK) {
         failed(move, e, true);

@@ -243,10 +243,34 @@ START_TEST(slow_calls_are_no_hang_for_their_job_or_those_behind_it)
 }
 END_TEST
 
+static enum err sync_for_a_millisecond(void *state, int fd)
+{
+    int64_t until_us = net_now_us(f.broker.loop) + 1000;
+    while (net_now_us(f.broker.loop) < until_us) {
+        sched_yield();
+    }
+    return gate.real->sync(state, fd);
+}
+
+START_TEST(syncs_are_no_longer_brief_after_many_of_a_millisecond)
+{
+    start(FIXTURE_ME, SYNCED, false);
+    ck_assert(disk_watchdog_syncs_are_brief(f.r->dir));
+    fixture_settle(&f);
+    gate.ops.sync = sync_for_a_millisecond;
+    for (int i = 0; i < 40; i++) {
+        append();
+        fixture_settle(&f);
+    }
+    ck_assert(!disk_watchdog_syncs_are_brief(f.r->dir));
+    fixture_stop(&f);
+}
+END_TEST
+
 static bool is_saturated_by(size_t mb_per_s)
 {
     for (int tick = 0; tick < 60; tick++) {
-        disk_watchdog_note_load(f.r->dir, mb_per_s * 1000 * 1000 / 2);
+        disk_watchdog_note_append(f.r->dir, mb_per_s * 1000 * 1000 / 2);
         disk_watchdog_tick(&f.broker);
     }
     return after_s(0).is_saturated;
@@ -561,6 +585,7 @@ int main(void)
     tcase_add_test(tc, one_call_hangs_while_others_of_its_queue_end);
     tcase_add_test(tc, a_disk_is_saturated_by_its_appends_or_for_the_time_of_a_large_flush);
     tcase_add_test(tc, a_disk_is_saturated_while_it_loads_its_logs);
+    tcase_add_test(tc, syncs_are_no_longer_brief_after_many_of_a_millisecond);
     tcase_add_test(tc, a_disk_stays_hung_when_nobody_waits_any_more);
     tcase_add_test(tc, a_disk_stays_hung_until_a_call_returns_in_time);
     tcase_add_loop_test(tc, only_background_tasks_pause_and_only_beside_writes, 0, 2);
