@@ -35,10 +35,10 @@ void wire_compress(enum wire_compression codec, int level, struct slice in, stru
 enum err wire_decompress(enum wire_compression codec, struct slice in, size_t max,
                          struct buf *out) MUST_USE;
 
-/* The same, but `is_enough` may be shown the plain bytes so far, and ends the work by
- * returning true. The bytes move between two of its calls. */
+/* The same, but `is_enough` may be shown the plain bytes so far, and ends the work by returning
+ * true. What it takes from the front of `plain` is dropped, so `out` stays small. */
 struct wire_until {
-    bool (*is_enough)(void *arg, struct slice plain);
+    bool (*is_enough)(void *arg, struct slice *plain);
     void *arg;
 };
 enum err wire_decompress_until(enum wire_compression codec, struct slice in, size_t max,

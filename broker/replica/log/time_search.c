@@ -30,18 +30,16 @@ static bool is_better(const struct search *search, const struct wire_record *rec
 struct scan {
     struct search search;
     struct wire_records records;
-    size_t done_bytes;
-    enum err result; /* of the record behind them, which may still be incomplete */
+    enum err result; /* of the next record, which may still be incomplete */
     struct time_found *out;
 };
 
-/* Reads the records that have been added to `plain`. True: no later one can be better. */
-static bool scan_on(void *arg, struct slice plain)
+/* Takes whole records from the front of `plain`. True: no later one can be better. */
+static bool scan_on(void *arg, struct slice *plain)
 {
     struct scan *scan = arg;
-    ASSERT(scan->done_bytes <= plain.len);
     struct reader *r = &scan->records.r;
-    *r = reader_of(slice_of(plain.data + scan->done_bytes, plain.len - scan->done_bytes));
+    *r = reader_of(*plain);
     while (scan->search.timestamp == WIRE_OFFSETS_MAX_TIMESTAMP || scan->out->offset < 0) {
         struct wire_record record;
         bool got;
@@ -49,7 +47,7 @@ static bool scan_on(void *arg, struct slice plain)
         if (scan->result != ERR_NONE || !got) {
             return false;
         }
-        scan->done_bytes = plain.len - reader_left(r);
+        *plain = slice_of(r->p, reader_left(r));
         if (is_better(&scan->search, &record, scan->out)) {
             scan->out->timestamp = record.timestamp;
             scan->out->offset = record.offset;
@@ -73,7 +71,7 @@ enum err time_search_batch(struct slice bytes, int64_t timestamp, int64_t start,
                                       (struct wire_until){scan_on, &scan}, &plain);
             payload = buf_slice(&plain);
         }
-        if (e == ERR_NONE && !scan_on(&scan, payload)) {
+        if (e == ERR_NONE && !scan_on(&scan, &payload)) {
             e = scan.result;
         }
     }
