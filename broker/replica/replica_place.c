@@ -8,9 +8,7 @@
 char *replica_path_in(const struct replica *r, const struct broker_dir *dir)
 {
     struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
-    struct buf path = {0};
-    buf_printf(&path, "%s/%s%c", dir->path, name.text, '\0');
-    return (char *)path.data;
+    return store_path_new(dir->path, name.text);
 }
 
 struct uuid replica_assigned_dir(const struct replica *r)

@@ -51,16 +51,12 @@ static char *future_path(const struct replica *r, const struct broker_dir *to)
     store_dir_parse(strrchr(plain, '/') + 1, &name);
     mem_free(plain);
     struct store_dir_text text = store_dir_format_as(&name, STORE_DIR_FUTURE, uuid_random());
-    struct buf path = {0};
-    buf_printf(&path, "%s/%s%c", to->path, text.text, '\0');
-    return (char *)path.data;
+    return store_path_new(to->path, text.text);
 }
 
 static char *cancel_mark_of(const char *future)
 {
-    struct buf path = {0};
-    buf_printf(&path, "%s/cancelled%c", future, '\0');
-    return (char *)path.data;
+    return store_path_new(future, "cancelled");
 }
 
 struct cancellation {
@@ -72,10 +68,7 @@ struct cancellation {
 static void write_mark(void *arg)
 {
     const struct cancellation *c = arg;
-    int fd;
-    if (store_fs_open(c->fs, c->path, STORE_OPEN_WRITE | STORE_OPEN_CREATE, &fd) == ERR_NONE) {
-        store_fs_close(c->fs, fd);
-    }
+    (void)!store_fs_create(c->fs, c->path);
 }
 
 static void wait_hold(struct replica_move_wait *wait)

@@ -87,19 +87,11 @@ static enum err sync_file(const struct clean_output *out, struct store_file *fil
 static enum err write_aborted(struct clean_output *out)
 {
     char path[STORE_PATH_MAX];
-    int fd = -1;
     if (out->aborted.len == 0) {
         return ERR_NONE;
     }
     store_segment_path(path, *out->dir, out->seg.base, SEGMENT_TXNINDEX SUFFIX_CLEANED);
-    TRY(store_fs_open(out->fs, path, STORE_OPEN_WRITE | STORE_OPEN_CREATE | STORE_OPEN_TRUNCATE,
-                      &fd));
-    enum err e = store_fs_pwrite(out->fs, fd, buf_slice(&out->aborted), 0);
-    if (e == ERR_NONE) {
-        e = store_fs_sync(out->fs, fd);
-    }
-    store_fs_close(out->fs, fd);
-    return e;
+    return store_fs_write_in_place(out->fs, path, buf_slice(&out->aborted), true);
 }
 
 enum err clean_output_finish(struct clean_output *out, int64_t modified_ms)

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/mem.h"
 #include "base/text.h"
 
 static const char *suffix_of(enum store_dir_kind kind)
@@ -106,15 +107,12 @@ static void report(const struct store_fs *fs, const char *path, const char *base
 enum err store_dir_scan(const struct store_fs *fs, const char *root, store_dir_fn *each, void *arg)
 {
     struct store_names names;
-    struct buf path = {0};
     enum err e = store_fs_names(fs, root, &names);
     for (size_t i = 0; i < names.count; i++) {
-        buf_reset(&path);
-        buf_printf(&path, "%s/%s", root, names.at[i]);
-        buf_put(&path, "", 1);
-        report(fs, (const char *)path.data, names.at[i], each, arg);
+        char *path = store_path_new(root, names.at[i]);
+        report(fs, path, names.at[i], each, arg);
+        mem_free(path);
     }
     store_names_fini(&names);
-    buf_fini(&path);
     return e;
 }

@@ -60,11 +60,9 @@ static enum err read_lines(struct epochs *x, struct slice content)
 
 enum err epochs_read(struct epochs *x, const struct store_fs *fs, const char *dir)
 {
-    struct buf path = {0};
     struct buf content = {0};
-    buf_printf(&path, "%s/%s", dir, EPOCHS_FILE);
-    buf_put(&path, "", 1);
-    enum err e = store_fs_read_file(fs, (const char *)path.data, FILE_MAX, &content);
+    char *path = store_path_new(dir, EPOCHS_FILE);
+    enum err e = store_fs_read_file(fs, path, FILE_MAX, &content);
     if (e == ERR_NONE && content.len > 0) {
         e = read_lines(x, buf_slice(&content));
     }
@@ -73,7 +71,7 @@ enum err epochs_read(struct epochs *x, const struct store_fs *fs, const char *di
     }
     x->unsynced = false;
     buf_fini(&content);
-    buf_fini(&path);
+    mem_free(path);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 

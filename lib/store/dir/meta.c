@@ -31,11 +31,6 @@
 
 enum { META_FILE_MAX = 64 << 10 };
 
-static void path_in(char out[STORE_PATH_MAX], const char *dir, const char *name)
-{
-    snprintf(out, STORE_PATH_MAX, "%s/%s", dir, name);
-}
-
 /* ---- meta.properties ---- */
 
 /* Splits "key=value" as java.util.Properties does: '=', ':' or a blank, blanks around it. */
@@ -168,7 +163,7 @@ enum err store_meta_read(const struct store_fs *fs, const char *root, struct sto
     struct buf content = {0};
     struct buf other = {0};
     *out = (struct store_meta){.version = -1, .node_id = -1};
-    path_in(path, root, STORE_META_FILE);
+    store_path(path, root, STORE_META_FILE);
     errno = 0;
     enum err e = store_fs_read_file(fs, path, META_FILE_MAX, &content);
     if (e != ERR_NONE) {
@@ -192,7 +187,7 @@ enum err store_meta_write(const struct store_fs *fs, const char *root,
 {
     char path[STORE_PATH_MAX];
     struct buf b = {0};
-    path_in(path, root, STORE_META_FILE);
+    store_path(path, root, STORE_META_FILE);
     buf_printf(&b, "%sversion=%" PRId32 "\n",
                meta->is_taken && meta->version == 1 ? TAKEN_LINE "\n" : "", meta->version);
     if (meta->cluster_id[0] != 0) {
@@ -249,7 +244,7 @@ enum err store_lock(const struct store_fs *fs, const char *root, int *fd, struct
 {
     char path[STORE_PATH_MAX];
     char pid[32];
-    path_in(path, root, STORE_LOCK_FILE);
+    store_path(path, root, STORE_LOCK_FILE);
     errno = 0;
     enum err e = store_fs_lock(fs, path, fd);
     if (e == ERR_LOCKED) {
@@ -294,7 +289,7 @@ enum err store_partition_meta_read(const struct store_fs *fs, const char *dir,
     char path[STORE_PATH_MAX];
     struct buf content = {0};
     *topic_id = UUID_ZERO;
-    path_in(path, dir, STORE_PARTITION_META_FILE);
+    store_path(path, dir, STORE_PARTITION_META_FILE);
     errno = 0;
     enum err e = store_fs_read_file(fs, path, META_FILE_MAX, &content);
     if (e != ERR_NONE) {
@@ -314,7 +309,7 @@ enum err store_partition_meta_sync(const struct store_fs *fs, const char *dir)
     char path[STORE_PATH_MAX];
     struct buf content = {0};
     struct uuid topic_id;
-    path_in(path, dir, STORE_PARTITION_META_FILE);
+    store_path(path, dir, STORE_PARTITION_META_FILE);
     enum err e = store_fs_read_file(fs, path, META_FILE_MAX, &content);
     if (e == ERR_NONE) {
         bool is_intact = read_partition_lines(buf_slice(&content), &topic_id);
@@ -329,7 +324,7 @@ enum err store_partition_meta_write(const struct store_fs *fs, const char *dir,
 {
     char path[STORE_PATH_MAX];
     char text[64];
-    path_in(path, dir, STORE_PARTITION_META_FILE);
+    store_path(path, dir, STORE_PARTITION_META_FILE);
     int len = snprintf(text, sizeof text, "version: 0\ntopic_id: %s", uuid_text(topic_id).text);
     return store_fs_write_file(fs, path, slice_of(text, (size_t)len), durable);
 }
@@ -362,7 +357,7 @@ enum err store_clean_mark_take(const struct store_fs *fs, const char *root, bool
     struct buf content = {0};
     *clean = false;
     *broker_epoch = -1;
-    path_in(path, root, STORE_CLEAN_FILE);
+    store_path(path, root, STORE_CLEAN_FILE);
     enum err e = store_fs_read_file(fs, path, META_FILE_MAX, &content);
     if (e == ERR_NONE) {
         *broker_epoch = broker_epoch_of(buf_slice(&content));
@@ -382,7 +377,7 @@ enum err store_clean_mark_put(const struct store_fs *fs, const char *root, int64
 {
     char path[STORE_PATH_MAX];
     char text[64];
-    path_in(path, root, STORE_CLEAN_FILE);
+    store_path(path, root, STORE_CLEAN_FILE);
     int len =
         snprintf(text, sizeof text, "{\"version\":0,\"brokerEpoch\":%" PRId64 "}", broker_epoch);
     return store_fs_write_file(fs, path, slice_of(text, (size_t)len), true);

@@ -163,21 +163,13 @@ static void gather(void *arg, const char *name)
     offsets->at[offsets->count++] = offset;
 }
 
-static enum err remove_at(const struct store_fs *fs, const char *dir, int64_t offset)
-{
-    char path[STORE_PATH_MAX];
-    store_segment_path(path, dir, offset, SNAPSHOT_SUFFIX);
-    enum err e = store_fs_unlink(fs, path);
-    return e == ERR_NOT_FOUND ? ERR_NONE : e;
-}
-
 enum err store_snapshot_remove(const struct store_fs *fs, const char *dir, int64_t from, int64_t to)
 {
     struct offsets offsets = {0};
     enum err e = store_fs_list(fs, dir, gather, &offsets);
     for (size_t i = 0; i < offsets.count && e == ERR_NONE; i++) {
         if (offsets.at[i] >= from && offsets.at[i] < to) {
-            e = remove_at(fs, dir, offsets.at[i]);
+            e = store_segment_remove(fs, dir, offsets.at[i], SNAPSHOT_SUFFIX);
         }
     }
     mem_free(offsets.at);
@@ -236,7 +228,7 @@ enum err store_snapshot_load(const struct store_fs *fs, const char *dir, int64_t
         if (e != ERR_CORRUPT) {
             break;
         }
-        e = remove_at(fs, dir, at);
+        e = store_segment_remove(fs, dir, at, SNAPSHOT_SUFFIX);
         at--;
     }
     out->offset = e == ERR_NONE ? at : -1;

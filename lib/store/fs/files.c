@@ -55,9 +55,23 @@ struct store_file {
     bool dropped;
 };
 
+void store_path(char out[STORE_PATH_MAX], const char *dir, const char *name)
+{
+    snprintf(out, STORE_PATH_MAX, "%s/%s", dir, name);
+}
+
 void store_segment_path(char out[STORE_PATH_MAX], const char *dir, int64_t base, const char *suffix)
 {
     snprintf(out, STORE_PATH_MAX, "%s/%020" PRId64 "%s", dir, base, suffix);
+}
+
+enum err store_segment_remove(const struct store_fs *fs, const char *dir, int64_t base,
+                              const char *suffix)
+{
+    char path[STORE_PATH_MAX];
+    store_segment_path(path, dir, base, suffix);
+    enum err e = store_fs_unlink(fs, path);
+    return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
 struct store_files *store_files_new(const struct store_fs *fs, uint32_t open_max)

@@ -7,9 +7,14 @@
 /* Room for "<dir>/<20 digits><suffix>". */
 enum { STORE_PATH_MAX = 4096 };
 
-/* The path of a segment's file; ERR_IO never, a path that is too long is cut and then not found. */
+/* The path of a file, or of a segment's file. One that is too long is cut, and then not found. */
+void store_path(char out[STORE_PATH_MAX], const char *dir, const char *name);
 void store_segment_path(char out[STORE_PATH_MAX], const char *dir, int64_t base,
                         const char *suffix);
+
+/* Unlinks a segment's file. A missing one is no error. */
+enum err store_segment_remove(const struct store_fs *fs, const char *dir, int64_t base,
+                              const char *suffix) MUST_USE;
 
 /* Stands for "<dir>/<base><suffix>"; nothing is opened. `*dir` is read whenever the file must be
  * opened, so that a log can be renamed; `suffix` is a constant text. */

@@ -3,8 +3,8 @@
 
 #include "store/fs/unwritten.h"
 
-static enum err write_whole(const struct store_fs *fs, const char *path, struct slice content,
-                            bool durable)
+enum err store_fs_write_in_place(const struct store_fs *fs, const char *path, struct slice content,
+                                 bool durable)
 {
     int fd = -1;
     TRY(store_fs_open(fs, path, STORE_OPEN_WRITE | STORE_OPEN_CREATE | STORE_OPEN_TRUNCATE, &fd));
@@ -27,7 +27,7 @@ enum err store_fs_sync_again(const struct store_fs *fs, const char *path, struct
     return e;
 }
 
-static enum err sync_parent(const struct store_fs *fs, const char *path)
+enum err store_fs_sync_parent(const struct store_fs *fs, const char *path)
 {
     const char *slash = strrchr(path, '/');
     struct buf dir = {0};
@@ -56,7 +56,7 @@ enum err store_fs_write_file(const struct store_fs *fs, const char *path, struct
     buf_put_str(&tmp, path);
     buf_put(&tmp, ".tmp", sizeof ".tmp");
     const char *tmp_path = (const char *)tmp.data;
-    enum err e = write_whole(fs, tmp_path, content, durable);
+    enum err e = store_fs_write_in_place(fs, tmp_path, content, durable);
     if (e == ERR_NONE) {
         e = store_fs_rename(fs, tmp_path, path);
     }
@@ -71,7 +71,7 @@ enum err store_fs_write_file(const struct store_fs *fs, const char *path, struct
         e = durable ? store_fs_sync_again(fs, path, content) : ERR_NONE;
     }
     if (e == ERR_NONE && durable) {
-        e = sync_parent(fs, path);
+        e = store_fs_sync_parent(fs, path);
     }
     buf_fini(&tmp);
     return e;

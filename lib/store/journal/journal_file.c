@@ -165,9 +165,7 @@ static enum err set_mark(const struct store_fs *fs, const char *root, bool marke
 
 char *journal_file_path(const char *root)
 {
-    struct buf path = {0};
-    buf_printf(&path, "%s/" STORE_JOURNAL_FILE "%c", root, '\0');
-    return (char *)path.data;
+    return store_path_new(root, STORE_JOURNAL_FILE);
 }
 
 /* A file of one block is an empty journal. On a full disk this frees the space for the rest. */

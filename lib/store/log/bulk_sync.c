@@ -1,18 +1,11 @@
 /* See bulk_sync.h. */
 #include "store/log/bulk_sync.h"
 
-#include <stdio.h>
-
 #include "store/segment/again.h"
 #include "store/log/log_private.h"
 #include "store/dir/meta.h"
 
 #define NEW_EPOCHS_FILE EPOCHS_FILE ".tmp"
-
-static void path_of(char out[STORE_PATH_MAX], const struct store_log *log, const char *name)
-{
-    (void)snprintf(out, STORE_PATH_MAX, "%s/%s", log->dir, name);
-}
 
 bool store_log_needs_sync(const struct store_log *log)
 {
@@ -83,13 +76,9 @@ static enum err write_new_epochs(const struct store_log *log)
 {
     char path[STORE_PATH_MAX];
     struct buf text = {0};
-    int fd = -1;
-    path_of(path, log, NEW_EPOCHS_FILE);
-    TRY(store_fs_open(log->fs, path, STORE_OPEN_WRITE | STORE_OPEN_CREATE | STORE_OPEN_TRUNCATE,
-                      &fd));
+    store_path(path, log->dir, NEW_EPOCHS_FILE);
     epochs_print(&log->epochs, &text);
-    enum err e = store_fs_pwrite(log->fs, fd, buf_slice(&text), 0);
-    store_fs_close(log->fs, fd);
+    enum err e = store_fs_write_in_place(log->fs, path, buf_slice(&text), false);
     buf_fini(&text);
     if (e != ERR_NONE) {
         (void)!store_fs_unlink(log->fs, path);
@@ -119,8 +108,8 @@ enum err store_log_bulk_rename(struct store_log *log)
 {
     char from[STORE_PATH_MAX];
     char to[STORE_PATH_MAX];
-    path_of(from, log, NEW_EPOCHS_FILE);
-    path_of(to, log, EPOCHS_FILE);
+    store_path(from, log->dir, NEW_EPOCHS_FILE);
+    store_path(to, log->dir, EPOCHS_FILE);
     return log->epochs.unsynced ? store_fs_rename(log->fs, from, to) : ERR_NONE;
 }
 

@@ -215,12 +215,9 @@ enum err store_log_flush_begin(struct store_log *log, struct store_flush *flush)
 /* Syncs the directory too. If it fails the file before stays, and a later flush writes it anew. */
 static enum err write_epochs(struct store_flush *flush)
 {
-    struct buf path = {0};
-    buf_printf(&path, "%s/%s%c", flush->dir, EPOCHS_FILE, '\0');
-    enum err e =
-        store_fs_write_file(flush->fs, (const char *)path.data, buf_slice(&flush->epochs), true);
-    buf_fini(&path);
-    return e;
+    char path[STORE_PATH_MAX];
+    store_path(path, flush->dir, EPOCHS_FILE);
+    return store_fs_write_file(flush->fs, path, buf_slice(&flush->epochs), true);
 }
 
 /* They are written whole each time, so unlike in the sync of a segment a full disk loses nothing.
@@ -237,18 +234,6 @@ static enum err write_small_files(struct store_flush *flush)
     return e;
 }
 
-static enum err sync_parent(const struct store_fs *fs, const char *dir)
-{
-    const char *slash = strrchr(dir, '/');
-    if (slash == NULL || slash == dir) {
-        return store_fs_sync_dir(fs, slash == NULL ? "." : "/");
-    }
-    char *parent = slice_dup_str(slice_of(dir, (size_t)(slash - dir)));
-    enum err e = store_fs_sync_dir(fs, parent);
-    mem_free(parent);
-    return e;
-}
-
 static enum err sync_names(struct store_flush *flush)
 {
     enum err e = write_small_files(flush);
@@ -258,7 +243,7 @@ static enum err sync_names(struct store_flush *flush)
     if (flush->sync_dir && (flush->epochs.len == 0 || e == ERR_NO_SPACE)) {
         TRY(store_fs_sync_dir(flush->fs, flush->dir));
     }
-    TRY(flush->sync_parent ? sync_parent(flush->fs, flush->dir) : ERR_NONE);
+    TRY(flush->sync_parent ? store_fs_sync_parent(flush->fs, flush->dir) : ERR_NONE);
     flush->no_space = e == ERR_NO_SPACE;
     return e;
 }

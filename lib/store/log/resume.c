@@ -1,8 +1,6 @@
 /* See resume.h. */
 #include "store/log/resume_private.h"
 
-#include <stdio.h>
-
 #include "base/crc32c.h"
 #include "base/mem.h"
 #include "store/segment/seal.h"
@@ -22,11 +20,6 @@ static const char *const file_names[] = {STORE_RESUME_FILE, STORE_RESUME_OLD_FIL
 __attribute__((weak)) struct store_resume_limits store_resume_limits(void)
 {
     return STORE_RESUME_LIMITS_DEFAULT;
-}
-
-static void path_of(char out[STORE_PATH_MAX], const char *dir, const char *name)
-{
-    (void)snprintf(out, STORE_PATH_MAX, "%s/%s", dir, name);
 }
 
 void resume_point_fini(struct resume_point *point)
@@ -295,8 +288,8 @@ void store_resume_finish(struct store_resume *take_resume, const struct store_fl
         char path[STORE_PATH_MAX];
         char old[STORE_PATH_MAX];
         struct buf content = {0};
-        path_of(path, resume->dir, STORE_RESUME_FILE);
-        path_of(old, resume->dir, STORE_RESUME_OLD_FILE);
+        store_path(path, resume->dir, STORE_RESUME_FILE);
+        store_path(old, resume->dir, STORE_RESUME_OLD_FILE);
         encode(&content, &resume->point);
         (void)!store_fs_rename(flush->fs, path, old);
         write_hint(flush->fs, path, &content);
@@ -322,7 +315,7 @@ enum err resume_flush(struct store_log *log, const struct store_snapshot *produc
 void resume_assume(struct store_log *log)
 {
     char path[STORE_PATH_MAX];
-    path_of(path, log->dir, STORE_RESUME_FILE);
+    store_path(path, log->dir, STORE_RESUME_FILE);
     if (log_active(log)->size >= store_resume_limits().growth_bytes &&
         store_fs_exists(log->fs, path)) {
         log->resume = log_end_position(log);
@@ -334,7 +327,7 @@ enum err resume_points_remove(struct store_log *log)
     log->resume = POSITION_UNKNOWN;
     for (size_t i = 0; i < ARRAY_LEN(file_names); i++) {
         char path[STORE_PATH_MAX];
-        path_of(path, log->dir, file_names[i]);
+        store_path(path, log->dir, file_names[i]);
         TRY(store_fs_exists(log->fs, path) ? store_fs_unlink(log->fs, path) : ERR_NONE);
     }
     return ERR_NONE;
@@ -377,7 +370,7 @@ void resume_point_load(struct store_log *log, struct resume_point *out)
     for (size_t i = 0; i < ARRAY_LEN(file_names) && out->position == 0; i++) {
         char path[STORE_PATH_MAX];
         struct buf content = {0};
-        path_of(path, log->dir, file_names[i]);
+        store_path(path, log->dir, file_names[i]);
         if (store_fs_read_file(log->fs, path, FILE_BYTES_MAX, &content) != ERR_NONE ||
             !decode(buf_slice(&content), out) || !is_usable(log, out)) {
             resume_point_fini(out);

@@ -1,5 +1,4 @@
 /* Finds the damaged ranges of a segment; see damage.h. */
-#include <stdio.h>
 
 #include "base/mem.h"
 #include "store/segment/disk_reader.h"
@@ -286,7 +285,7 @@ static bool has_disk_failed(const struct store_verify *v)
 {
     char path[STORE_PATH_MAX];
     struct disk_reader other = {0};
-    snprintf(path, sizeof path, "%s/" STORE_PARTITION_META_FILE, v->dir);
+    store_path(path, v->dir, STORE_PARTITION_META_FILE);
     enum err e = disk_reader_open(&other, v->fs, path, 1);
     (void)disk_reader_view(&other, 0, 1);
     bool failed = e == ERR_IO || other.unreadable > 0;

@@ -40,11 +40,9 @@ void roll_markers_remove(struct store_log *log, int64_t from)
     uint32_t end = log_segment_floor(log, log->recovery_point);
     for (uint32_t i = log_segment_floor(log, from - 1); i < end; i++) {
         struct segment *seg = &log->segments[i];
-        char path[STORE_PATH_MAX];
         if (seg->has_marker && seg->cut_synced) {
             /* A marker that stays does no harm, because its segment is whole. */
-            store_segment_path(path, log->dir, seg->base, SEGMENT_UNSYNCED);
-            (void)!store_fs_unlink(log->fs, path);
+            (void)!store_segment_remove(log->fs, log->dir, seg->base, SEGMENT_UNSYNCED);
             seg->has_marker = false;
         }
     }

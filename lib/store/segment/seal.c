@@ -48,7 +48,7 @@ void seal_path(char out[STORE_PATH_MAX], const char *dir, int64_t base, const st
 {
     char name[NAME_BYTES];
     format_name(name, base, seal);
-    snprintf(out, STORE_PATH_MAX, "%s/%s", dir, name);
+    store_path(out, dir, name);
 }
 
 static enum err write_seal(struct store_log *log, struct segment *seg, struct seal seal)
@@ -59,7 +59,7 @@ static enum err write_seal(struct store_log *log, struct segment *seg, struct se
         return seal_remove(log, seg);
     }
     if (seal.size > 0 && !log->has_witness) {
-        snprintf(path, sizeof path, "%s/" SEAL_WITNESS, log->dir);
+        store_path(path, log->dir, SEAL_WITNESS);
         TRY(store_fs_create(log->fs, path));
         log->has_witness = true;
     }

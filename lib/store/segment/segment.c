@@ -200,22 +200,14 @@ enum err segment_cut(struct store_log *log, struct segment *seg, uint32_t size)
     return ERR_NONE;
 }
 
-static enum err unlink_one(struct store_log *log, int64_t base, const char *suffix)
-{
-    char path[STORE_PATH_MAX];
-    store_segment_path(path, log->dir, base, suffix);
-    enum err e = store_fs_unlink(log->fs, path);
-    return e == ERR_NOT_FOUND ? ERR_NONE : e;
-}
-
 enum err segment_unlink(struct store_log *log, int64_t base)
 {
     /* The .log first: what is left of an unlink that was cut short has no log and is swept at the
      * next start. */
-    TRY(unlink_one(log, base, SEGMENT_LOG));
-    TRY(unlink_one(log, base, SEGMENT_INDEX));
-    TRY(unlink_one(log, base, SEGMENT_TIMEINDEX));
-    TRY(unlink_one(log, base, SEGMENT_TXNINDEX));
-    TRY(unlink_one(log, base, SEGMENT_UNSYNCED));
-    return unlink_one(log, base, SEGMENT_SNAPSHOT);
+    TRY(store_segment_remove(log->fs, log->dir, base, SEGMENT_LOG));
+    TRY(store_segment_remove(log->fs, log->dir, base, SEGMENT_INDEX));
+    TRY(store_segment_remove(log->fs, log->dir, base, SEGMENT_TIMEINDEX));
+    TRY(store_segment_remove(log->fs, log->dir, base, SEGMENT_TXNINDEX));
+    TRY(store_segment_remove(log->fs, log->dir, base, SEGMENT_UNSYNCED));
+    return store_segment_remove(log->fs, log->dir, base, SEGMENT_SNAPSHOT);
 }
