@@ -14,9 +14,4 @@
  * another name, or is open anywhere, keeps its bytes. */
 enum err store_fs_unlink_in_steps(const struct store_fs *fs, const char *path) MUST_USE;
 
-/* Weak symbols: the simulator links its own. The first is true of the real file system. The second
- * returns the bytes of a step for an unlinked file, or 0 if it must keep its size. */
-bool store_fs_may_shrink(const struct store_fs *fs);
-uint64_t store_fs_shrink_step(const struct store_fs *fs, int fd);
-
 #endif

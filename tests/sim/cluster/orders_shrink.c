@@ -1,7 +1,6 @@
 /* The order `shrink`, and the simulator's side of store/fs/shrink.h. */
 #include <stdlib.h>
 
-#include "store/fs/shrink.h"
 #include "tests/sim/cluster/orders.h"
 #include "tests/sim/fs/orphans.h"
 
@@ -17,32 +16,19 @@ static struct {
 void sim_reset_shrinking(void)
 {
     shrinking.world = NULL;
+    sim_disks_set_shrink_step(NULL);
     shrinking.spared_fd = -1;
 }
 
-void sim_order_shrink(struct sim_world *world, const struct sim_order *order)
-{
-    shrinking.world = world;
-    shrinking.step = strtoull(order->argv[1], NULL, 10);
-    shrinking.crashes = order->argc > 2;
-    shrinking.how = shrinking.crashes && strcmp(order->argv[2], "power") == 0 ? SIM_CRASH_POWER
-                                                                              : SIM_CRASH_KILL;
-}
-
-static struct sim_machine *owner_of(const struct store_fs *fs)
+static struct sim_machine *owner_of(const struct sim_disk *disk)
 {
     struct sim_world *world = shrinking.world;
     for (int i = 0; world != NULL && i < world->count; i++) {
-        if (fs->state == world->machines[i].disk) {
+        if (disk == world->machines[i].disk) {
             return &world->machines[i];
         }
     }
     return NULL;
-}
-
-bool store_fs_may_shrink(const struct store_fs *fs)
-{
-    return shrinking.step > 0 && owner_of(fs) != NULL;
 }
 
 /* The steps are the next changes of the disk. */
@@ -55,13 +41,13 @@ static void maybe_crash(struct sim_machine *m, int64_t steps)
     }
 }
 
-uint64_t store_fs_shrink_step(const struct store_fs *fs, int fd)
+static uint64_t shrink_step(void *disk, int fd)
 {
-    struct sim_machine *m = owner_of(fs);
+    struct sim_machine *m = owner_of(disk);
     uint64_t size = 0;
     shrinking.spared_fd = -1;
-    if (m->end != SIM_END_NOT || !sim_host_is_up(m->host) ||
-        store_fs_size(fs, fd, &size) != ERR_NONE || size <= shrinking.step) {
+    if (m == NULL || m->end != SIM_END_NOT || !sim_host_is_up(m->host) ||
+        store_fs_size(sim_disk_store(m->disk), fd, &size) != ERR_NONE || size <= shrinking.step) {
         return 0;
     }
     if (!sim_disk_make_orphan(m->disk, fd)) {
@@ -72,6 +58,16 @@ uint64_t store_fs_shrink_step(const struct store_fs *fs, int fd)
     sim_tally(m->world->report, "files shrunk", 1);
     maybe_crash(m, (int64_t)((size - 1) / shrinking.step));
     return shrinking.step;
+}
+
+void sim_order_shrink(struct sim_world *world, const struct sim_order *order)
+{
+    shrinking.world = world;
+    shrinking.step = strtoull(order->argv[1], NULL, 10);
+    shrinking.crashes = order->argc > 2;
+    shrinking.how = shrinking.crashes && strcmp(order->argv[2], "power") == 0 ? SIM_CRASH_POWER
+                                                                              : SIM_CRASH_KILL;
+    sim_disks_set_shrink_step(shrinking.step > 0 ? shrink_step : NULL);
 }
 
 void sim_shrink_note_change(const struct sim_machine *m, const struct sim_change *change)

@@ -99,7 +99,7 @@ void sim_disk_sync_all(struct sim_disk *disk);
 void sim_rules_clear(struct sim_disk *disk);
 
 /* The calls of store/fs/fs.h. */
-extern const struct store_fs_ops sim_disk_ops;
+extern struct store_fs_ops sim_disk_ops;
 
 static inline void sim_fault(struct sim_disk *disk, enum sim_disk_fault fault)
 {
