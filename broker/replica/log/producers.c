@@ -361,12 +361,3 @@ enum err replica_snapshot_write(const struct store_snapshot *snapshot, const str
     return store_snapshot_write(fs, store_log_dir(log), snapshot->offset, snapshot->entries,
                                 snapshot->count);
 }
-
-enum err replica_producers_save(const struct producers *ps, const struct store_fs *fs,
-                                const struct store_log *log, int64_t offset, bool all_batches)
-{
-    struct store_snapshot snapshot = replica_producers_snapshot(ps, offset, all_batches);
-    enum err e = replica_snapshot_write(&snapshot, fs, log);
-    mem_free(snapshot.entries);
-    return e;
-}

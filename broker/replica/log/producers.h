@@ -47,9 +47,4 @@ enum err replica_snapshot_write(const struct store_snapshot *snapshot, const str
 /* Adds the entry that stands for the producers that `ps` has evicted, if there are any. */
 void replica_snapshot_add_bounds(struct store_snapshot *snapshot, const struct producers *ps);
 
-/* Takes a snapshot and writes it. */
-enum err replica_producers_save(const struct producers *ps, const struct store_fs *fs,
-                                const struct store_log *log, int64_t offset,
-                                bool all_batches) MUST_USE;
-
 #endif

@@ -116,4 +116,11 @@ struct store_cleaning {
 /* Begins another new segment. A repair (repair.c) writes and swaps them in the same way. */
 enum err cleaning_add_output(struct store_cleaning *c, int64_t base) MUST_USE;
 
+/* The one that was added last. */
+static inline struct clean_output *cleaning_output(const struct store_cleaning *c)
+{
+    ASSERT(c->outputs_count > 0);
+    return &c->outputs[c->outputs_count - 1];
+}
+
 #endif

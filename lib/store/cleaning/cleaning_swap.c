@@ -65,13 +65,6 @@ enum err store_log_clean_range(struct store_log *log, const struct clean_wishes 
 
 /* ---- the round ---- */
 
-static int compare_producers(const void *a, const void *b)
-{
-    const struct clean_producer *x = a;
-    const struct clean_producer *y = b;
-    return x->id == y->id ? 0 : x->id < y->id ? -1 : 1;
-}
-
 struct store_cleaning *store_cleaning_new(struct store_log *log,
                                           const struct store_clean_options *options)
 {
@@ -87,7 +80,7 @@ struct store_cleaning *store_cleaning_new(struct store_log *log,
     c->generation = log->generation;
     if (options->producers_count > 0) {
         qsort(options->take_producers, options->producers_count, sizeof *options->take_producers,
-              compare_producers);
+              order_i64); /* a producer begins with its id */
     }
     enum err e = describe_all(log, NULL, &c->segments);
     ASSERT(e == ERR_NONE); /* nothing was asked of the disk */

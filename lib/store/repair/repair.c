@@ -97,17 +97,12 @@ struct store_repair *store_repair_new(struct store_log *log,
 
 /* ---- writing ---- */
 
-static struct clean_output *output_of(const struct store_cleaning *c)
-{
-    return &c->outputs[c->outputs_count - 1];
-}
-
 static enum err add_output(struct store_repair *repair, int64_t base)
 {
     struct store_cleaning *c = repair->swap;
     if (c->outputs_count > 0) {
-        TRY(clean_output_finish(output_of(c), repair->modified_ms));
-        buf_fini(&output_of(c)->pending);
+        TRY(clean_output_finish(cleaning_output(c), repair->modified_ms));
+        buf_fini(&cleaning_output(c)->pending);
     }
     return cleaning_add_output(c, base);
 }
@@ -151,7 +146,7 @@ static enum err index_marker(struct store_repair *repair, struct slice bytes)
         txn.first_offset = loss_txn_start(repair->loss, txn.producer_id);
     }
     if (aborts && txn.first_offset != INT64_MAX) {
-        clean_output_add_aborted(output_of(repair->swap), &txn);
+        clean_output_add_aborted(cleaning_output(repair->swap), &txn);
     }
     return ERR_NONE;
 }
@@ -161,7 +156,7 @@ static enum err write_batch(struct store_repair *repair, const struct store_batc
 {
     struct store_cleaning *c = repair->swap;
     TRY(add_outputs_to(repair, batch->last_offset));
-    const struct segment *seg = &output_of(c)->seg;
+    const struct segment *seg = &cleaning_output(c)->seg;
     if (batch->base_offset < max_i64(repair->next_offset, seg->base)) {
         return ERR_UNSUPPORTED;
     }
@@ -172,7 +167,7 @@ static enum err write_batch(struct store_repair *repair, const struct store_batc
     if (batch->leader_epoch >= 0) {
         epochs_assign(&repair->epochs, batch->leader_epoch, batch->base_offset);
     }
-    TRY(clean_output_add(output_of(c), bytes, BUFFER_BYTES, c->config.index_interval_bytes));
+    TRY(clean_output_add(cleaning_output(c), bytes, BUFFER_BYTES, c->config.index_interval_bytes));
     bool is_marker =
         batch->magic == WIRE_BATCH_MAGIC && (batch->attributes & WIRE_BATCH_CONTROL) != 0;
     TRY(is_marker ? index_marker(repair, bytes) : ERR_NONE);
@@ -404,7 +399,7 @@ static enum err step(struct store_repair *repair)
     disk_reader_close(&repair->reader);
     TRY(repair->lost.len > 0 ? loss_finish(repair->loss, &repair->modified_ms) : ERR_NONE);
     TRY(add_outputs_to(repair, INT64_MAX));
-    TRY(clean_output_finish(output_of(c), repair->modified_ms));
+    TRY(clean_output_finish(cleaning_output(c), repair->modified_ms));
     c->phase = CLEAN_SWAPS;
     return ERR_NONE;
 }

@@ -80,8 +80,9 @@ static void end_open_transactions(struct part *p, uint32_t size)
 
 static void save(struct part *p)
 {
-    ASSERT(replica_producers_save(&p->producers, store_fs_posix(), p->log, end_of(p), false) ==
-           ERR_NONE);
+    struct store_snapshot snapshot = replica_producers_snapshot(&p->producers, end_of(p), false);
+    ASSERT(replica_snapshot_write(&snapshot, store_fs_posix(), p->log) == ERR_NONE);
+    mem_free(snapshot.entries);
 }
 
 static void load(struct part *p)

@@ -12,6 +12,15 @@
 enum { IDLE = FIXTURE_PRODUCER, BUSY = 43 };
 enum { OLD_MS = 1000, NEW_MS = 500000, RESTART_MS = 900000 };
 
+static enum err save_producers(const struct producers *ps, const struct store_fs *fs,
+                               const struct store_log *log, int64_t offset, bool all_batches)
+{
+    struct store_snapshot snapshot = replica_producers_snapshot(ps, offset, all_batches);
+    enum err e = replica_snapshot_write(&snapshot, fs, log);
+    mem_free(snapshot.entries);
+    return e;
+}
+
 /* ---- a restart ---- */
 
 struct world {
@@ -43,9 +52,9 @@ static void restart(struct world *w, bool with_snapshot)
 {
     struct store_log *log = w->bench.log;
     if (with_snapshot) {
-        ck_assert_int_eq(replica_producers_save(&w->producers, w->bench.fs, log,
-                                                store_log_end_offset(log), false),
-                         ERR_NONE);
+        ck_assert_int_eq(
+            save_producers(&w->producers, w->bench.fs, log, store_log_end_offset(log), false),
+            ERR_NONE);
     }
     ck_assert_int_eq(replica_producers_load(&w->producers, w->bench.fs, log, RESTART_MS), ERR_NONE);
 }
@@ -109,7 +118,7 @@ START_TEST(a_tiered_log_knows_retries_of_batches_that_are_no_longer_local)
         }
         ck_assert_int_eq(store_log_set_start(w.bench.log, local), ERR_NONE);
         ck_assert_int_eq(
-            replica_producers_save(&w.producers, w.bench.fs, w.bench.log, PRODUCER_BATCHES, true),
+            save_producers(&w.producers, w.bench.fs, w.bench.log, PRODUCER_BATCHES, true),
             ERR_NONE);
         restart(&w, false);
         const struct producer *p = producers_find(&w.producers, BUSY);
@@ -428,8 +437,7 @@ START_TEST(a_load_holds_neither_expired_nor_too_many_producers)
     struct producers all = w.producers;
     for (int run = 0; run < 4; run++) {
         if (run == 2) {
-            ck_assert_int_eq(replica_producers_save(&all, w.bench.fs, w.bench.log, COUNT, false),
-                             ERR_NONE);
+            ck_assert_int_eq(save_producers(&all, w.bench.fs, w.bench.log, COUNT, false), ERR_NONE);
         }
         set_limit(&w, &limits[run % 2]);
         restart(&w, false);
