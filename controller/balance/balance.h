@@ -115,8 +115,8 @@ struct balance {
     bool has_seen_operator; /* an operator's reassignment: no even plan until `even_from_ms` */
     int64_t even_from_ms;
     int64_t planned_ms;
-    bool is_planned; /* `planned_ms` counts */
-    bool found_nothing;
+    /* What the plan of `planned_ms` has found, if that still counts. */
+    enum { BALANCE_UNPLANNED, BALANCE_FOUND_MOVES, BALANCE_FOUND_NOTHING } found;
     enum balance_goal need; /* the most urgent one of the last round */
 };
 

@@ -36,8 +36,7 @@ static bool has_waited(const struct round *r, int64_t since_ms)
 static void drop_plan(struct balance *b)
 {
     balance_plan_clear(&b->plan);
-    b->is_planned = false;
-    b->found_nothing = false;
+    b->found = BALANCE_UNPLANNED;
 }
 
 /* ---- running moves ---- */
@@ -138,7 +137,7 @@ static bool is_plan_due(const struct round *r)
 {
     const struct balance *b = r->balance;
     return has_waited(r, max_i64(b->plan_after_ms, r->in->active_since_ms)) &&
-           (!b->is_planned || has_waited(r, b->planned_ms));
+           (b->found == BALANCE_UNPLANNED || has_waited(r, b->planned_ms));
 }
 
 /* A plan that is under way gives way only to a more urgent one, unless it is a fallback. */
@@ -164,9 +163,8 @@ static void plan(struct round *r, bool may_even)
         }
         balance_plan_clear(&next);
     }
-    b->is_planned = true;
     b->planned_ms = r->in->now_ms;
-    b->found_nothing = moves_left(&b->plan) == 0;
+    b->found = moves_left(&b->plan) == 0 ? BALANCE_FOUND_NOTHING : BALANCE_FOUND_MOVES;
 }
 
 /* ---- new moves ---- */
@@ -254,7 +252,7 @@ static void describe(struct round *r, struct balance_partition lost, bool operat
     if (status->running > 0 || moves_left(&b->plan) > 0) {
         balance_set_status(status, BALANCE_MOVING, "%s",
                            b->plan.count > 0 ? goals[b->plan.goal] : "moves are finishing");
-    } else if (b->found_nothing) {
+    } else if (b->found == BALANCE_FOUND_NOTHING) {
         balance_explain_idle(&r->survey, lost, status);
     } else {
         balance_set_status(status, BALANCE_PENDING,
@@ -290,8 +288,7 @@ static bool has_operator_moves(struct round *r)
         b->has_seen_operator = true;
     } else if (b->has_seen_operator && r->in->now_ms >= b->even_from_ms) {
         b->has_seen_operator = false;
-        b->is_planned = false;
-        b->found_nothing = false;
+        b->found = BALANCE_UNPLANNED;
     }
     return b->has_seen_operator;
 }
@@ -304,8 +301,7 @@ static void advance(struct round *r, bool operator_moves)
     enum balance_goal need = balance_need(&r->survey, &lost);
     if (need != b->need) { /* the last plan says nothing about it */
         b->need = need;
-        b->is_planned = false;
-        b->found_nothing = false;
+        b->found = BALANCE_UNPLANNED;
     }
     bool is_whole = false;
     bool is_healthy = balance_check_brokers(&r->survey, status) &&

@@ -52,12 +52,6 @@ bool balance_is_steady(const struct balance_survey *s, const struct balance_brok
     return broker->unchanged_ms >= s->in->config.interval_ms;
 }
 
-static bool has_replicas(const struct metadata_image *image, int32_t id)
-{
-    struct metadata_partition_iter it = metadata_partition_set(image, METADATA_SET_BROKER(id));
-    return metadata_partition_set_next(&it) != NULL;
-}
-
 static void add_disks(struct balance_broker *broker, struct arena *arena)
 {
     broker->disk_count = broker->report == NULL ? 0 : broker->report->disk_count;
@@ -81,7 +75,9 @@ static void add_broker(struct balance_survey *s, const struct metadata_broker *r
     broker->report =
         registration->fenced ? NULL : balance_report_of(reports, registration, in->now_ms);
     broker->unchanged_ms = since_ms < 0 ? in->now_ms - in->active_since_ms : in->wall_ms - since_ms;
-    broker->is_down = registration->fenced && has_replicas(in->image, registration->id);
+    broker->is_down =
+        registration->fenced &&
+        metadata_partition_set_count(in->image, METADATA_SET_BROKER(registration->id)) > 0;
     broker->is_dead = broker->is_down && in->config.dead_ms >= 0 &&
                       broker->unchanged_ms >= in->config.dead_ms &&
                       !metadata_ids_contain(in->starting, registration->id);

@@ -129,20 +129,32 @@ static enum err check_registration(const struct decide_input *in,
     return check_dirs(in, request, why);
 }
 
+struct decide_dirs_split decide_split_dirs(struct arena *arena,
+                                           const struct metadata_broker *broker,
+                                           const struct uuid *dirs, int32_t count)
+{
+    struct uuid *named = ARENA_ARRAY(arena, broker->log_dirs.count, struct uuid);
+    struct uuid *others = ARENA_ARRAY(arena, broker->log_dirs.count, struct uuid);
+    struct decide_dirs_split split = {{named, 0}, {others, 0}};
+    for (size_t i = 0; i < broker->log_dirs.count; i++) {
+        struct uuid dir = broker->log_dirs.items[i];
+        if (metadata_dirs_contain((struct metadata_dirs){dirs, (size_t)max_i64(count, 0)}, dir)) {
+            named[split.named.count++] = dir;
+        } else {
+            others[split.others.count++] = dir;
+        }
+    }
+    return split;
+}
+
 /* What was led or in sync under the registration before and is not any more. */
 static void leave_isrs(const struct decide_input *in,
                        const struct wire_broker_registration_request *request,
                        const struct metadata_broker *known, struct decision *out)
 {
     struct decide_leaver leaver = {.broker_id = known->id};
-    struct metadata_dirs kept = {request->log_dirs, (size_t)max_i64(request->log_dirs_count, 0)};
-    struct uuid *items = ARENA_ARRAY(in->arena, known->log_dirs.count, struct uuid);
-    struct metadata_dirs lost = {items, 0};
-    for (size_t i = 0; i < known->log_dirs.count; i++) {
-        if (!metadata_dirs_contain(kept, known->log_dirs.items[i])) {
-            items[lost.count++] = known->log_dirs.items[i];
-        }
-    }
+    struct metadata_dirs lost =
+        decide_split_dirs(in->arena, known, request->log_dirs, request->log_dirs_count).others;
     if (!uuid_eq(known->incarnation_id, request->incarnation_id)) {
         /* The process before this one is gone: nothing is led by it, no ISR counts on it. If it has
          * not closed all its logs, or one of its disks is another, they may lack their ends. */

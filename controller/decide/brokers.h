@@ -70,4 +70,13 @@ void decide_unregister_controller(const struct decide_input *in, const struct de
                                   const struct wire_unregister_controller_request *request,
                                   struct decision *out);
 
+/* Divides a broker's registered directories by whether a request's `dirs` name them. */
+struct decide_dirs_split {
+    struct metadata_dirs named;
+    struct metadata_dirs others;
+};
+struct decide_dirs_split decide_split_dirs(struct arena *arena,
+                                           const struct metadata_broker *broker,
+                                           const struct uuid *dirs, int32_t count);
+
 #endif

@@ -31,24 +31,6 @@ static struct decide_change begin_by_topic(const struct decide_input *in, struct
     return change;
 }
 
-static bool replica_in_dirs(const struct decide_input *in, const struct metadata_partition *p,
-                            int32_t broker_id, const struct metadata_dirs *dirs)
-{
-    struct metadata_ids replicas = metadata_replicas(p);
-    for (size_t i = 0; i < replicas.count; i++) {
-        if (replicas.items[i] != broker_id) {
-            continue;
-        }
-        struct uuid dir = metadata_directory(in->image, p, i);
-        for (size_t d = 0; d < dirs->count; d++) {
-            if (uuid_eq(dir, dirs->items[d])) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 void decide_remove_from_isrs(const struct decide_input *in, const struct decide_leaver *leaver,
                              struct decision *out)
 {
@@ -60,7 +42,9 @@ void decide_remove_from_isrs(const struct decide_input *in, const struct decide_
     while ((p = metadata_partition_set_next(&it)) != NULL) {
         bool counts = metadata_ids_contain(metadata_isr(p), id) ||
                       (leaver->lost && metadata_ids_contain(metadata_elr(p), id));
-        if (!counts || (leaver->dirs != NULL && !replica_in_dirs(in, p, id, leaver->dirs))) {
+        if (!counts ||
+            (leaver->dirs != NULL &&
+             !metadata_dirs_contain(*leaver->dirs, metadata_directory_of(in->image, p, id)))) {
             continue;
         }
         struct decide_change change = begin_by_topic(in, &memo, &it, p);

@@ -29,11 +29,6 @@ bool failover_is_heard(const struct failover_session *session, int64_t now_ms, i
            now_ms - failover_heard_ms(session) < session_ms / 2;
 }
 
-const struct failover_session *failover_session_of(const struct failover_view *view, int32_t id)
-{
-    return bsearch(&id, view->sessions, view->session_count, sizeof *view->sessions, order_i32);
-}
-
 /* A disk that is known to be slow stalls in each sync, and is still better than none. If all are
  * slow, one that seems to hang may only have had the longest sync. */
 static bool does_disk_work(const struct decide_input *in, int32_t id)

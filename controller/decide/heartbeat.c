@@ -121,45 +121,17 @@ static void enter(const struct decide_input *in, const struct metadata_broker *b
     }
 }
 
-/* The registered directories that the broker says have failed, and those that have not. */
-struct dirs_split {
-    struct metadata_dirs offline;
-    struct metadata_dirs online;
-};
-
-static struct dirs_split split_dirs(const struct decide_input *in,
-                                    const struct metadata_broker *broker,
-                                    const struct wire_broker_heartbeat_request *request)
-{
-    struct uuid *lost = ARENA_ARRAY(in->arena, broker->log_dirs.count, struct uuid);
-    struct uuid *kept = ARENA_ARRAY(in->arena, broker->log_dirs.count, struct uuid);
-    struct dirs_split split = {{lost, 0}, {kept, 0}};
-    for (size_t i = 0; i < broker->log_dirs.count; i++) {
-        struct uuid dir = broker->log_dirs.items[i];
-        bool is_lost = false;
-        for (int32_t k = 0; k < request->offline_log_dirs_count; k++) {
-            is_lost = is_lost || uuid_eq(request->offline_log_dirs[k], dir);
-        }
-        if (is_lost) {
-            lost[split.offline.count++] = dir;
-        } else {
-            kept[split.online.count++] = dir;
-        }
-    }
-    return split;
-}
-
 /* Directories failed since the broker registered them: their replicas are as good as gone
  * (KIP-858). */
 static void lose_directories(const struct decide_input *in, const struct metadata_broker *broker,
-                             const struct dirs_split *dirs, struct decision *out)
+                             const struct decide_dirs_split *dirs, struct decision *out)
 {
     out->reason = slice_str("log directories of the broker failed");
-    struct decide_leaver leaver = {broker->id, &dirs->offline, .lost = true};
+    struct decide_leaver leaver = {broker->id, &dirs->named, .lost = true};
     decide_remove_from_isrs(in, &leaver, out);
     struct metadata_broker_registration_change *change = change_registration(broker, out);
     change->has_log_dirs = true;
-    change->log_dirs = dirs->online;
+    change->log_dirs = dirs->others;
 }
 
 /* The next state of the broker, with the records that lead there. */
@@ -170,10 +142,11 @@ static enum decide_broker_state step(const struct decide_input *in,
 {
     enum decide_broker_state now = decide_broker_state(broker);
     enum decide_broker_state next = DECIDE_BROKER_FENCED;
-    struct dirs_split dirs = split_dirs(in, broker, request);
-    if (dirs.offline.count == 0) {
+    struct decide_dirs_split dirs = decide_split_dirs(in->arena, broker, request->offline_log_dirs,
+                                                      request->offline_log_dirs_count);
+    if (dirs.named.count == 0) {
         next = next_state(in, broker, request, soft);
-    } else if (dirs.online.count > 0) {
+    } else if (dirs.others.count > 0) {
         /* One thing at a time: a change of state would decide on the same partitions from the same
          * old image. */
         lose_directories(in, broker, &dirs, out);
@@ -182,7 +155,7 @@ static enum decide_broker_state step(const struct decide_input *in,
     /* A broker without any directory is fenced for as long as it says so. */
     if (next != now) {
         enter(in, broker, next, out);
-        if (dirs.offline.count > 0) {
+        if (dirs.named.count > 0) {
             out->reason = slice_str("all log directories of the broker failed");
         }
     }

@@ -26,14 +26,12 @@ struct heartbeats {
     const struct net_security *(*security)(void *arg, const struct metadata_endpoint *at);
     void *arg;
 
-    /* Private. */
+    /* Private, and zeroed at first. */
     struct map sessions; /* by broker id */
     int64_t begun_ms;    /* when this controller became active */
     int64_t resumed_ms;  /* see struct failover_view */
 };
 
-/* The caller has set the members above the private ones. */
-void controller_heartbeats_init(struct heartbeats *h);
 void controller_heartbeats_fini(struct heartbeats *h);
 
 /* A standby has replayed this image. It probes each unfenced broker until that responds once, so

@@ -42,7 +42,10 @@ static struct failover_view view_of(struct fixture *f)
 static struct failover_session session_of(struct fixture *f, int32_t id)
 {
     struct failover_view view = view_of(f);
-    return *failover_session_of(&view, id);
+    const struct failover_session *found =
+        bsearch(&id, view.sessions, view.session_count, sizeof *found, order_i32);
+    ck_assert_ptr_nonnull(found);
+    return *found;
 }
 
 /* Brokers 1 and 2 are unfenced, 3 is fenced. */
@@ -62,7 +65,6 @@ static void set_up(struct fixture *f)
                                         .changed = on_changed,
                                         .address = address,
                                         .arg = f};
-    controller_heartbeats_init(&f->heartbeats);
 }
 
 static void tear_down(struct fixture *f)
