@@ -15,7 +15,7 @@
 static bool lags_only_by_slow_syncs(const struct replica *r)
 {
     return r->log != NULL && r->leader_hw > 0 && store_log_end_offset(r->log) >= r->leader_hw &&
-           disk_watchdog_sync_ms(r->dir) >= DISK_LONG_SYNC_MS;
+           disk_watchdog_sync_ms(r->dir) >= WIRE_DISK_LONG_SYNC_MS;
 }
 
 /* A partition without a leader does not count, or the first broker of a cold start would wait for

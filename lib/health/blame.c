@@ -6,6 +6,7 @@
  * Probes that fail for a known reason are judged by refusals.c. */
 #include "base/grow.h"
 #include "health/private.h"
+#include "proto/kafka/disk_speed.h"
 
 enum {
     FOLLOWER_SLOW_MS = 2000, /* every write with acks=all waits for as long */
@@ -13,8 +14,7 @@ enum {
     SECOND_FOLLOWER_SLOW_MS = 500,
     /* A write waits for up to three syncs of a follower. More is not due to its disk. */
     SYNCS_IN_A_DELAY_MAX = 4,
-    /* Shorter syncs may be usual for these disks, unless all other brokers' are far quicker. */
-    LONG_SYNC_MS = 500,
+    /* A sync that is not long counts only if all other brokers' are far quicker. */
     QUICKER_FACTOR = 4,
 };
 
@@ -337,7 +337,7 @@ static bool blame_slow_brokers(struct health_blame *blame, const struct health_f
             judge_syncs(facts, node, appends->value);
         }
         const struct wire_condition *syncs = slowest_of(facts, node->id, WIRE_CONDITION_SLOW_DISK);
-        if (node->slow_syncs == NULL && syncs != NULL && syncs->value >= LONG_SYNC_MS) {
+        if (node->slow_syncs == NULL && syncs != NULL && syncs->value >= WIRE_DISK_LONG_SYNC_MS) {
             node->slow_syncs = syncs; /* once it is replaced, no write waits for it */
         }
         if (node->fault == FAULT_NONE &&

@@ -4,7 +4,7 @@
 #include "base/base.h"
 
 /* Of equal disks near the threshold, none is replaced. */
-enum { DOUBTFUL_SYNC_MS = DISK_LONG_SYNC_MS / 2 };
+enum { DOUBTFUL_SYNC_MS = WIRE_DISK_LONG_SYNC_MS / 2 };
 
 /* Waits that overlap count once. */
 static void add_wait(struct disk_slowness *s, struct disk_sync sync)
@@ -22,7 +22,7 @@ void disk_slowness_note(struct disk_slowness *s, struct disk_sync sync)
         s->doubtful_until_ms = max_i64(
             s->doubtful_until_ms, sync.ended_ms + min_i64(sync.sync_ms, s->limit_ms) + s->limit_ms);
     }
-    if (sync.sync_ms < DISK_LONG_SYNC_MS) {
+    if (sync.sync_ms < WIRE_DISK_LONG_SYNC_MS) {
         return;
     }
     s->long_sync_ms = sync.sync_ms;

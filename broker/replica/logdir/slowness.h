@@ -21,8 +21,6 @@
 
 #include "proto/kafka/disk_speed.h"
 
-enum { DISK_LONG_SYNC_MS = 500 };
-
 /* Zeroed, with `limit_ms` set: the disk is quick. */
 struct disk_slowness {
     int64_t limit_ms;

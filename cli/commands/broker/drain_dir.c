@@ -4,9 +4,6 @@
 #include "cli/client/admin/log_dirs.h"
 #include "metadata/disk_limits.h"
 
-/* Responses are kept until the command ends, so a long drain asks less and less often. */
-enum { PAUSE_MS_MIN = 100, PAUSE_MS_MAX = 30 * 1000, ELAPSED_PER_PAUSE = 10 };
-
 static struct log_dirs describe(struct cli *cli, int32_t broker)
 {
     struct log_dirs dirs;
@@ -32,8 +29,7 @@ static void wait_for(struct cli *cli, int32_t broker, int32_t (*count_left)(stru
         if (left != reported) {
             cli_say(cli, "%" PRId32 " replicas are still to be moved", left);
         }
-        int64_t pause_ms = (client_now_ms(cli) - began_ms) / ELAPSED_PER_PAUSE;
-        client_pause(cli, min_i64(max_i64(pause_ms, PAUSE_MS_MIN), PAUSE_MS_MAX));
+        client_pause_since(cli, began_ms);
     }
 }
 

@@ -5,8 +5,6 @@
 #include "cli/client/admin/configs.h"
 #include "metadata/remote.h"
 
-enum { PAUSE_MS_MIN = 100, PAUSE_MS_MAX = 30 * 1000, ELAPSED_PER_PAUSE = 10 };
-
 /* A topic whose setting cannot be read counts as tiered. */
 static bool is_tiered(const struct wire_describe_configs_response_results *topic)
 {
@@ -60,8 +58,7 @@ void held_pause(struct cli *cli, int64_t since_ms)
 {
     int64_t due_ms = 2 * client_now_ms(cli) - since_ms;
     do {
-        int64_t pause_ms = (client_now_ms(cli) - since_ms) / ELAPSED_PER_PAUSE;
-        client_pause(cli, min_i64(max_i64(pause_ms, PAUSE_MS_MIN), PAUSE_MS_MAX));
+        client_pause_since(cli, since_ms);
         client_restart_clock(cli);
     } while (client_now_ms(cli) < due_ms && ask_holds(cli) != NULL);
 }
