@@ -34,8 +34,8 @@ struct heartbeats {
 
 void controller_heartbeats_fini(struct heartbeats *h);
 
-/* A standby has replayed this image. It probes each unfenced broker until that responds once, so
- * that a refusal is proof as soon as it becomes active (reach.h). */
+/* A standby has replayed this image. It probes the unfenced broker of each combined node until
+ * that responds once, so that a refusal is proof as soon as it becomes active (reach.h). */
 void controller_heartbeats_stand_by(struct heartbeats *h, const struct metadata_image *image);
 
 /* This controller became active: all unfenced brokers of the image have a session from now on. */

@@ -305,9 +305,17 @@ END_TEST
 
 /* ---- what a standby has learned ---- */
 
+static void set_up_combined(struct fixture *f, bool lies)
+{
+    set_up_listener(f, lies);
+    decision_add(world_begin(&f->world), METADATA_RECORD_REGISTER_CONTROLLER)->register_controller =
+        (struct metadata_register_controller){.controller_id = 1};
+    world_apply(&f->world);
+}
+
 static void stand_by_until_it_responds(struct fixture *f)
 {
-    set_up_listener(f, false);
+    set_up_combined(f, false);
     controller_heartbeats_stand_by(&f->heartbeats, f->world.image);
     WAIT_FOR(f, session_of(f, 1).answered_ms != FAILOVER_NEVER);
     controller_heartbeats_stand_by(&f->heartbeats, f->world.image);
@@ -350,10 +358,19 @@ START_TEST(a_new_controller_believes_a_refusal_once_a_broker_has_reached_it)
 }
 END_TEST
 
+START_TEST(a_standby_probes_no_broker_without_a_controller)
+{
+    struct fixture f;
+    stand_by_until_it_responds(&f);
+    ck_assert_uint_eq(view_of(&f).session_count, 1);
+    tear_down(&f);
+}
+END_TEST
+
 START_TEST(an_address_that_never_answered_the_standby_proves_nothing)
 {
     struct fixture f;
-    set_up_listener(&f, true);
+    set_up_combined(&f, true);
     controller_heartbeats_stand_by(&f.heartbeats, f.world.image);
     begin_without_the_listener(&f);
     beat(&f, 2, 7);
@@ -388,5 +405,6 @@ UNIT_MAIN("heartbeats", what_brokers_lack_is_known, only_unfenced_brokers_have_a
           a_process_that_listens_is_probed_until_it_is_back,
           an_address_that_never_answered_proves_nothing,
           a_new_controller_believes_a_refusal_once_a_broker_has_reached_it,
+          a_standby_probes_no_broker_without_a_controller,
           an_address_that_never_answered_the_standby_proves_nothing,
           a_standby_forgets_the_address_of_an_earlier_registration)
