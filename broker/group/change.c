@@ -103,7 +103,7 @@ void group_change_replace_classic(struct group_pending_append *p, struct group *
 void group_change_to_classic(struct step *s, struct group *g)
 {
     const struct group_type *type = group_type_of(g);
-    ASSERT(type->members(g) == 0);
+    ASSERT(group_member_count(g) == 0);
     struct group_pending_append *p = group_append_new(s->shard);
     group_lost_take(g, p);
     type->tombstones(g, p);

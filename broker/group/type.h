@@ -26,20 +26,22 @@ struct group_committer {
     enum err late_error;
 };
 
-/* One record that is being replayed. */
+/* One record that is being replayed. Its group and its member exist: after compaction the keys come
+ * in any order, so a value creates them. A tombstone without them is skipped. */
 struct group_replay {
-    struct group_shard *shard;
     struct arena arena;
-    struct slice group_id;
-    struct slice member_id; /* null: a record of the whole group */
-    struct slice value;     /* null: a tombstone */
+    struct group *g;
+    void *member; /* the type's own; NULL: a record of the whole group */
+    bool is_tombstone;
+    struct slice bytes; /* of the value */
+    const void *value;  /* decoded; zeroed for a tombstone */
 };
 
-/* A type of record whose key is a group id, or a group id and a member id. After compaction the
- * keys come in any order, so each record must create what it is about. */
+/* A type of record whose key is a group id, or a group id and a member id. */
 struct group_record_type {
     int16_t key;
     bool of_member;
+    const struct wire_message *form;            /* of its value */
     enum err (*replay)(struct group_replay *r); /* Errors: CORRUPT */
 };
 
@@ -59,7 +61,10 @@ struct group_type {
     bool was_skipped;
 
     const char *(*state)(const struct group *g); /* as ListGroups names it; not called when Dead */
-    size_t (*members)(const struct group *g);
+    /* Gives this type to a classic group without members. */
+    void (*init)(struct group *g);
+    /* Returns the type's own member. The id must be new. */
+    void *(*add_member)(struct group *g, struct slice id);
     /* The shard has been loaded: sessions begin. */
     void (*loaded)(struct step *s, struct group *g);
     /* Refuses the requests that the group holds with NOT_COORDINATOR. NULL: it holds none. */
@@ -104,15 +109,11 @@ static inline bool group_had_members(const struct group *g)
 /* As ListGroups names it. */
 const char *group_listed_state(const struct group *g);
 
-/* For a type's constructor and destructor. A group changes from or to classic only. */
-void group_set_type(struct group *g, enum group_type_id type);
+/* For a type's `init` and `free`. A group changes from or to classic only, which has no roster. */
+void group_set_type(struct group *g, enum group_type_id type, struct group_roster *roster);
 
-/* For replay: the record's group, if it has that type or is classic without members (then the
- * caller gives it the type); created if it is missing. NULL: the log has two types at once. */
-struct group *group_replay_claim(const struct group_replay *r, enum group_type_id type);
-
-/* For replay: the tombstone of `last_key`. Does nothing to a group of another type. */
-void group_replay_remove(const struct group_replay *r, enum group_type_id type);
+/* For replay: drops a group of another type than classic, but for its offsets. It may free `g`. */
+void group_replay_remove(struct group *g);
 
 /* The classic type's functions. */
 enum err group_classic_check_commit(const struct group *g, struct group_committer *c);

@@ -11,11 +11,6 @@ static const char *classic_state(const struct group *g)
     return group_state_name(g->state);
 }
 
-static size_t classic_members(const struct group *g)
-{
-    return g->members.count;
-}
-
 static void classic_loaded(struct step *s, struct group *g)
 {
     size_t at = 0;
@@ -45,13 +40,12 @@ static void classic_tombstones(const struct group *g, struct group_pending_appen
 }
 
 /* Its state is part of `struct group`, and its one record is written whole each time, so it needs
- * no `free`, `records` or `record_all`. */
+ * no `init`, `add_member`, `free`, `records` or `record_all`. */
 static const struct group_type CLASSIC_TYPE = {
     .name = "classic",
     .last_key = GROUP_CLASSIC_KEY,
     .has_offsets = true,
     .state = classic_state,
-    .members = classic_members,
     .loaded = classic_loaded,
     .unload = classic_unload,
     .tombstones = classic_tombstones,

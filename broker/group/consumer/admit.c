@@ -9,8 +9,7 @@ static bool owns_only_assigned(const struct group_roster_member *base, const voi
 
 static struct consumer_member *make(struct consumer_change *c, const struct consumer_joiner *j)
 {
-    struct consumer_member *m = consumer_member_new(j->member_id);
-    consumer_member_add(c->cg, m);
+    struct consumer_member *m = consumer_member_create(c->cg->group, j->member_id);
     log_info(c->s->shard->log, "group", "member joins", "group=%.*s member=%.*s protocol=%s",
              SLICE_ARG(c->cg->group->id), SLICE_ARG(m->base.id),
              j->classic ? "classic" : "consumer");

@@ -93,12 +93,12 @@ struct consumer_group {
 };
 
 /* group.c */
-struct consumer_group *consumer_group_new(struct group *g);
-void consumer_group_free(struct consumer_group *cg);
+void consumer_group_init(struct group *g);
+void consumer_group_free(struct group *g);
 /* The shard is loaded: sessions begin. */
-void consumer_group_loaded(struct step *s, struct consumer_group *cg);
+void consumer_group_loaded(struct step *s, struct group *g);
 /* No member, target epoch behind, members behind, all well: "Empty" … "Stable". */
-const char *consumer_group_state(const struct consumer_group *cg);
+const char *consumer_group_state(const struct group *g);
 
 /* member.c */
 struct consumer_member *consumer_member_new(struct slice id);
@@ -106,6 +106,8 @@ struct consumer_member *consumer_member_find(const struct consumer_group *cg, st
 struct consumer_member *consumer_member_of_instance(const struct consumer_group *cg,
                                                     struct slice instance_id);
 void consumer_member_add(struct consumer_group *cg, struct consumer_member *m);
+/* A new member, in the group. */
+void *consumer_member_create(struct group *g, struct slice id);
 /* Takes it out and frees it; its partitions are free. */
 void consumer_member_remove(struct consumer_member *m);
 /* Replaces what the member has; keeps `owners` true. */
@@ -205,6 +207,14 @@ bool consumer_subscriber_reads(const struct consumer_subscriber *m, struct uuid 
 
 /* ---- records (records.c): written in `arena`, applied at load ---- */
 
+enum {
+    CONSUMER_KEY_GROUP = 3,
+    CONSUMER_KEY_MEMBER = 5,
+    CONSUMER_KEY_TARGET_EPOCH = 6,
+    CONSUMER_KEY_TARGET = 7,
+    CONSUMER_KEY_CURRENT = 8,
+};
+
 struct shard_record consumer_record_group(const struct consumer_group *cg, struct arena *arena);
 struct shard_record consumer_record_member(const struct consumer_member *m, struct arena *arena);
 struct shard_record consumer_record_target_epoch(const struct consumer_group *cg,
@@ -213,8 +223,8 @@ struct shard_record consumer_record_target(const struct consumer_member *m, stru
 struct shard_record consumer_record_current(const struct consumer_member *m, struct arena *arena);
 /* Tombstones of the member's three records, of the group's two. */
 void consumer_tombstones_member(const struct consumer_member *m, struct group_pending_append *p);
-void consumer_tombstones_group(struct slice group_id, struct group_pending_append *p);
-void consumer_record_all(const struct consumer_group *cg, struct group_pending_append *p);
+void consumer_tombstones_group(const struct group *g, struct group_pending_append *p);
+void consumer_record_all(const struct group *g, struct group_pending_append *p);
 /* replay.c */
 extern const struct group_record_type CONSUMER_RECORDS[];
 
@@ -277,7 +287,7 @@ enum err MUST_USE consumer_upgrade(struct consumer_change *c, struct group *g,
                                    struct slice *why);
 
 /* verify.c */
-void consumer_group_verify(const struct consumer_group *cg);
+size_t consumer_group_verify(const struct group *g);
 
 /* type.c */
 extern const struct group_type CONSUMER_TYPE;

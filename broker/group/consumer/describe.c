@@ -58,7 +58,7 @@ void group_shard_describe_consumer(const struct group_shard *shard, struct slice
         return;
     }
     const struct consumer_group *cg = g->consumer;
-    out->group_state = slice_str(consumer_group_state(cg));
+    out->group_state = slice_str(consumer_group_state(g));
     out->group_epoch = cg->epoch;
     out->assignment_epoch = cg->target_epoch;
     out->assignor_name = arena_dup(arena, slice_str(consumer_group_assignor(cg)->name));

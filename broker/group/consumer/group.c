@@ -2,17 +2,17 @@
 #include "broker/group/consumer/consumer.h"
 #include "metadata/image/image.h"
 
-struct consumer_group *consumer_group_new(struct group *g)
+void consumer_group_init(struct group *g)
 {
-    group_set_type(g, GROUP_TYPE_CONSUMER);
     struct consumer_group *cg = MEM_NEW(struct consumer_group);
     cg->group = g;
     g->consumer = cg;
-    return cg;
+    group_set_type(g, GROUP_TYPE_CONSUMER, &cg->roster);
 }
 
-void consumer_group_free(struct consumer_group *cg)
+void consumer_group_free(struct group *g)
 {
+    struct consumer_group *cg = g->consumer;
     size_t at = 0;
     for (struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
         consumer_member_remove(m);
@@ -23,15 +23,15 @@ void consumer_group_free(struct consumer_group *cg)
     group_subscribed_fini(&cg->subscribed);
     map_fini(&cg->owners);
     map_fini(&cg->regexes);
-    cg->group->consumer = NULL;
-    group_set_type(cg->group, GROUP_TYPE_CLASSIC);
+    g->consumer = NULL;
+    group_set_type(g, GROUP_TYPE_CLASSIC, NULL);
     mem_free(cg);
 }
 
-void consumer_group_loaded(struct step *s, struct consumer_group *cg)
+void consumer_group_loaded(struct step *s, struct group *g)
 {
     size_t at = 0;
-    for (struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
+    for (struct consumer_member *m; (m = map_next(&g->roster->members, &at)) != NULL;) {
         consumer_member_touch(s, m);
         if (m->state == CONSUMER_MEMBER_UNREVOKED && m->classic_protocols == NULL) {
             consumer_member_await(s, m, CONSUMER_AWAIT_REVOKE);
@@ -39,8 +39,9 @@ void consumer_group_loaded(struct step *s, struct consumer_group *cg)
     }
 }
 
-const char *consumer_group_state(const struct consumer_group *cg)
+const char *consumer_group_state(const struct group *g)
 {
+    const struct consumer_group *cg = g->consumer;
     if (cg->roster.members.count == 0) {
         return "Empty";
     }

@@ -153,9 +153,9 @@ static enum err open_group(struct consumer_change *c,
             TRY(consumer_upgrade(c, g, body, why));
         } else {
             group_change_replace_classic(c->append, g);
-            struct consumer_group *cg = consumer_group_new(g);
-            cg->epoch = 1; /* as in Apache Kafka, that of the empty assignment */
-            cg->target_epoch = cg->epoch;
+            consumer_group_init(g);
+            g->consumer->epoch = 1; /* as in Apache Kafka, that of the empty assignment */
+            g->consumer->target_epoch = 1;
         }
     }
     c->cg = g->consumer;

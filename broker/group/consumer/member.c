@@ -39,6 +39,13 @@ void consumer_member_add(struct consumer_group *cg, struct consumer_member *m)
     group_roster_add(&cg->roster, &m->base);
 }
 
+void *consumer_member_create(struct group *g, struct slice id)
+{
+    struct consumer_member *m = consumer_member_new(id);
+    consumer_member_add(g->consumer, m);
+    return m;
+}
+
 /* ---- partitions ---- */
 
 static bool has(const struct consumer_member *m, const struct group_partition *p)

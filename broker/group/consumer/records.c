@@ -4,14 +4,7 @@
 #include "broker/group/consumer/consumer.h"
 #include "proto/kafka/wire.h"
 
-enum {
-    KEY_GROUP = 3,
-    KEY_MEMBER = 5,
-    KEY_TARGET_EPOCH = 6,
-    KEY_TARGET = 7,
-    KEY_CURRENT = 8,
-    VALUE = 0,
-};
+enum { VALUE = 0 };
 
 static struct slice group_key(int16_t type, struct slice group_id, struct arena *arena)
 {
@@ -38,7 +31,7 @@ struct shard_record consumer_record_group(const struct consumer_group *cg, struc
 {
     struct wire_consumer_group_metadata_value v = {cg->epoch, cg->metadata_hash};
     return (struct shard_record){
-        .key = group_key(KEY_GROUP, cg->group->id, arena),
+        .key = group_key(CONSUMER_KEY_GROUP, cg->group->id, arena),
         .value = group_records_encode(&wire_msg_consumer_group_metadata_value, VALUE, &v, arena)};
 }
 
@@ -78,7 +71,7 @@ struct shard_record consumer_record_member(const struct consumer_member *m, stru
         fill_classic(m, &v, arena);
     }
     return (struct shard_record){
-        .key = member_key(KEY_MEMBER, m, arena),
+        .key = member_key(CONSUMER_KEY_MEMBER, m, arena),
         .value =
             group_records_encode(&wire_msg_consumer_group_member_metadata_value, VALUE, &v, arena)};
 }
@@ -89,7 +82,7 @@ struct shard_record consumer_record_target_epoch(const struct consumer_group *cg
     struct wire_consumer_group_target_assignment_metadata_value v = {
         .assignment_epoch = cg->target_epoch, .assignment_timestamp = cg->assigned_ms};
     return (struct shard_record){
-        .key = group_key(KEY_TARGET_EPOCH, cg->group->id, arena),
+        .key = group_key(CONSUMER_KEY_TARGET_EPOCH, cg->group->id, arena),
         .value = group_records_encode(&wire_msg_consumer_group_target_assignment_metadata_value,
                                       VALUE, &v, arena)};
 }
@@ -99,7 +92,7 @@ struct shard_record consumer_record_target(const struct consumer_member *m, stru
     struct wire_consumer_group_target_assignment_member_value v = {0};
     v.topic_partitions = group_set_to_wire(&m->target, arena, &v.topic_partitions_count);
     return (struct shard_record){
-        .key = member_key(KEY_TARGET, m, arena),
+        .key = member_key(CONSUMER_KEY_TARGET, m, arena),
         .value = group_records_encode(&wire_msg_consumer_group_target_assignment_member_value,
                                       VALUE, &v, arena)};
 }
@@ -134,7 +127,7 @@ struct shard_record consumer_record_current(const struct consumer_member *m, str
     v.partitions_pending_revocation =
         (void *)held_of(m, &m->revoking, arena, &v.partitions_pending_revocation_count);
     return (struct shard_record){
-        .key = member_key(KEY_CURRENT, m, arena),
+        .key = member_key(CONSUMER_KEY_CURRENT, m, arena),
         .value = group_records_encode(&wire_msg_consumer_group_current_member_assignment_value,
                                       VALUE, &v, arena)};
 }
@@ -143,28 +136,29 @@ void consumer_tombstones_member(const struct consumer_member *m, struct group_pe
 {
     struct arena *arena = &p->arena;
     struct slice keys[] = {
-        member_key(KEY_CURRENT, m, arena),
-        member_key(KEY_TARGET, m, arena),
-        member_key(KEY_MEMBER, m, arena),
+        member_key(CONSUMER_KEY_CURRENT, m, arena),
+        member_key(CONSUMER_KEY_TARGET, m, arena),
+        member_key(CONSUMER_KEY_MEMBER, m, arena),
     };
     for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
         group_append_record(p, (struct shard_record){.key = keys[i]});
     }
 }
 
-void consumer_tombstones_group(struct slice group_id, struct group_pending_append *p)
+void consumer_tombstones_group(const struct group *g, struct group_pending_append *p)
 {
     struct slice keys[] = {
-        group_key(KEY_TARGET_EPOCH, group_id, &p->arena),
-        group_key(KEY_GROUP, group_id, &p->arena),
+        group_key(CONSUMER_KEY_TARGET_EPOCH, g->id, &p->arena),
+        group_key(CONSUMER_KEY_GROUP, g->id, &p->arena),
     };
     for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
         group_append_record(p, (struct shard_record){.key = keys[i]});
     }
 }
 
-void consumer_record_all(const struct consumer_group *cg, struct group_pending_append *p)
+void consumer_record_all(const struct group *g, struct group_pending_append *p)
 {
+    const struct consumer_group *cg = g->consumer;
     struct arena *arena = &p->arena;
     size_t at = 0;
     for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {

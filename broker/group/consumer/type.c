@@ -3,36 +3,6 @@
 
 enum { COMMIT_V_MEMBER_EPOCH = 9 };
 
-static const char *state(const struct group *g)
-{
-    return consumer_group_state(g->consumer);
-}
-
-static size_t members(const struct group *g)
-{
-    return g->consumer->roster.members.count;
-}
-
-static void loaded(struct step *s, struct group *g)
-{
-    consumer_group_loaded(s, g->consumer);
-}
-
-static void free_group(struct group *g)
-{
-    consumer_group_free(g->consumer);
-}
-
-static void record_all(const struct group *g, struct group_pending_append *p)
-{
-    consumer_record_all(g->consumer, p);
-}
-
-static void tombstones(const struct group *g, struct group_pending_append *p)
-{
-    consumer_tombstones_group(g->id, p);
-}
-
 /* An expression may mean any topic until it is resolved, so no offset is deleted meanwhile. */
 static bool subscribes(const struct group *g, struct slice topic)
 {
@@ -70,17 +40,11 @@ static enum err check_fetch(const struct group *g, struct slice member_id, int32
     return consumer_offsets_allowed(g->consumer, member_id, epoch);
 }
 
-static size_t verify(const struct group *g)
-{
-    consumer_group_verify(g->consumer);
-    return 0;
-}
-
 static void dump(const struct group *g, struct buf *out)
 {
     const struct consumer_group *cg = g->consumer;
     buf_printf(out, "group %.*s state=%s epoch=%d target_epoch=%d hash=%" PRId64,
-               SLICE_ARG(cg->group->id), consumer_group_state(cg), cg->epoch, cg->target_epoch,
+               SLICE_ARG(cg->group->id), consumer_group_state(g), cg->epoch, cg->target_epoch,
                cg->metadata_hash);
     buf_put_str(out, "\n");
     size_t at = 0;
@@ -106,19 +70,20 @@ static void dump(const struct group *g, struct buf *out)
 const struct group_type CONSUMER_TYPE = {
     .name = "consumer",
     .records = CONSUMER_RECORDS,
-    .last_key = 3,
+    .last_key = CONSUMER_KEY_GROUP,
     .has_offsets = true,
     .yields_to_classic = true,
-    .state = state,
-    .members = members,
-    .loaded = loaded,
-    .free = free_group,
-    .record_all = record_all,
-    .tombstones = tombstones,
+    .state = consumer_group_state,
+    .init = consumer_group_init,
+    .add_member = consumer_member_create,
+    .loaded = consumer_group_loaded,
+    .free = consumer_group_free,
+    .record_all = consumer_record_all,
+    .tombstones = consumer_tombstones_group,
     .subscribes = subscribes,
     .check_commit = check_commit,
     .may_commit = may_commit,
     .check_fetch = check_fetch,
-    .verify = verify,
+    .verify = consumer_group_verify,
     .dump = dump,
 };

@@ -23,10 +23,11 @@ static size_t verify_member(const struct consumer_group *cg, const struct consum
     return verify_owned(m, &m->assigned) + verify_owned(m, &m->revoking);
 }
 
-void consumer_group_verify(const struct consumer_group *cg)
+size_t consumer_group_verify(const struct group *g)
 {
-    ASSERT(cg->group->consumer == cg);
-    ASSERT(cg->group->members.count == 0);
+    const struct consumer_group *cg = g->consumer;
+    ASSERT(cg->group == g);
+    ASSERT(g->members.count == 0);
     ASSERT(cg->target_epoch <= cg->epoch);
     size_t owned = 0;
     size_t at = 0;
@@ -35,4 +36,5 @@ void consumer_group_verify(const struct consumer_group *cg)
     }
     ASSERT(owned == cg->owners.count);
     group_roster_verify(&cg->roster);
+    return 0;
 }

@@ -6,17 +6,17 @@ const char *share_group_state(const struct group *g)
     return g->share->roster.members.count == 0 ? "Empty" : "Stable";
 }
 
-struct share_group *share_group_new(struct group *g)
+void share_group_init(struct group *g)
 {
-    group_set_type(g, GROUP_TYPE_SHARE);
     struct share_group *sg = MEM_NEW(struct share_group);
     *sg = (struct share_group){.group = g, .epoch = 1, .target_epoch = 1, .waiting_since_ms = -1};
     g->share = sg;
-    return sg;
+    group_set_type(g, GROUP_TYPE_SHARE, &sg->roster);
 }
 
-void share_group_free(struct share_group *sg)
+void share_group_free(struct group *g)
 {
+    struct share_group *sg = g->share;
     ASSERT(sg->job == NULL);
     group_timer_cancel(&sg->group->shard->timers, &sg->maintain);
     group_set_free(&sg->initializing);
@@ -32,8 +32,8 @@ void share_group_free(struct share_group *sg)
     group_roster_fini(&sg->roster);
     group_subscribed_fini(&sg->subscribed);
     map_fini(&sg->topics);
-    sg->group->share = NULL;
-    group_set_type(sg->group, GROUP_TYPE_CLASSIC);
+    g->share = NULL;
+    group_set_type(g, GROUP_TYPE_CLASSIC, NULL);
     mem_free(sg);
 }
 
@@ -42,7 +42,8 @@ enum err share_group_open(struct group_change *c, bool create, struct slice *why
     struct slice id = c->append->group_id;
     struct group *g = group_find(c->s->shard, id);
     if (g == NULL && create) {
-        g = share_group_new(group_find_or_create(c->s->shard, id))->group;
+        g = group_find_or_create(c->s->shard, id);
+        share_group_init(g);
     }
     if (g != NULL && g->state == GROUP_STATE_DEAD) {
         return ERR_COORDINATOR_NOT_AVAILABLE;
@@ -69,12 +70,12 @@ void share_group_schedule(struct step *s, struct share_group *sg, int32_t delay_
 
 /* ---- members ---- */
 
-struct share_member *share_member_add(struct share_group *sg, struct slice id)
+void *share_member_add(struct group *g, struct slice id)
 {
     struct share_member *m = MEM_NEW(struct share_member);
     group_roster_member_init(&m->base, id);
-    m->group = sg;
-    group_roster_add(&sg->roster, &m->base);
+    m->group = g->share;
+    group_roster_add(g->roster, &m->base);
     return m;
 }
 

@@ -148,7 +148,7 @@ void share_group_heartbeat_handle(struct step *s, const struct group_request *rq
         c.g->share->assigned_ms = 0; /* the first member does not wait for its assignment */
     }
     if (admission.verdict == GROUP_ADMIT_NEW) {
-        m = share_member_add(c.g->share, body->member_id);
+        m = share_member_add(c.g, body->member_id);
         log_info(s->shard->log, "group", "member joins", "group=%.*s member=%.*s protocol=share",
                  SLICE_ARG(c.g->id), SLICE_ARG(m->base.id));
     }

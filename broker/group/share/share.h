@@ -78,8 +78,8 @@ struct share_group {
 
 /* ---- group.c ---- */
 
-struct share_group *share_group_new(struct group *g);
-void share_group_free(struct share_group *sg);
+void share_group_init(struct group *g);
+void share_group_free(struct group *g);
 const char *share_group_state(const struct group *g);
 /* Finds the share group of a request, and with `create` creates it. Errors: GROUP_ID_NOT_FOUND with
  * `*why`, COORDINATOR_NOT_AVAILABLE while it is being deleted. */
@@ -87,7 +87,7 @@ enum err MUST_USE share_group_open(struct group_change *c, bool create, struct s
 /* Arms `maintain`, unless it is armed or a job runs. */
 void share_group_schedule(struct step *s, struct share_group *sg, int32_t delay_ms);
 
-struct share_member *share_member_add(struct share_group *sg, struct slice id);
+void *share_member_add(struct group *g, struct slice id);
 void share_member_remove(struct share_member *m);
 void share_member_touch(struct step *s, struct share_member *m);
 

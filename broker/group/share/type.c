@@ -1,11 +1,6 @@
 /* Share groups as a type of group (broker/group/type.h). */
 #include "broker/group/share/share.h"
 
-static size_t members(const struct group *g)
-{
-    return g->share->roster.members.count;
-}
-
 static void loaded(struct step *s, struct group *g)
 {
     struct share_group *sg = g->share;
@@ -23,11 +18,6 @@ static void unload(struct step *s, struct group *g)
     if (g->share->job != NULL) {
         share_group_job_abandon(s, g->share, ERR_NOT_COORDINATOR);
     }
-}
-
-static void free_group(struct group *g)
-{
-    share_group_free(g->share);
 }
 
 static void topics_deleted(struct step *s, struct group *g)
@@ -100,10 +90,11 @@ const struct group_type SHARE_GROUP_TYPE = {
     .last_key = SHARE_KEY_GROUP,
     .was_skipped = true,
     .state = share_group_state,
-    .members = members,
+    .init = share_group_init,
+    .add_member = share_member_add,
     .loaded = loaded,
     .unload = unload,
-    .free = free_group,
+    .free = share_group_free,
     .topics_deleted = topics_deleted,
     .delete_alone = share_group_delete,
     .record_all = share_group_record_all,

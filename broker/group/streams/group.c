@@ -1,7 +1,7 @@
 /* A streams group as a whole. */
 #include "broker/group/streams/streams.h"
 
-struct streams_group *streams_group_new(struct group *g)
+void streams_group_init(struct group *g)
 {
     struct streams_group *sg = MEM_NEW(struct streams_group);
     *sg = (struct streams_group){.group = g,
@@ -11,13 +11,13 @@ struct streams_group *streams_group_new(struct group *g)
                                  .stored_description_epoch = -1,
                                  .failed_description_epoch = -1,
                                  .target_epoch = STREAMS_EPOCH_FIRST};
-    group_set_type(g, GROUP_TYPE_STREAMS);
     g->streams = sg;
-    return sg;
+    group_set_type(g, GROUP_TYPE_STREAMS, &sg->roster);
 }
 
-void streams_group_free(struct streams_group *sg)
+void streams_group_free(struct group *g)
 {
+    struct streams_group *sg = g->streams;
     size_t at = 0;
     for (struct streams_member *m; (m = map_next(&sg->roster.members, &at)) != NULL;) {
         streams_member_remove(m);
@@ -30,8 +30,8 @@ void streams_group_free(struct streams_group *sg)
     group_disown(&sg->shutdown_by);
     map_fini(&sg->ids);
     arena_fini(&sg->ids_arena);
-    sg->group->streams = NULL;
-    group_set_type(sg->group, GROUP_TYPE_CLASSIC);
+    g->streams = NULL;
+    group_set_type(g, GROUP_TYPE_CLASSIC, NULL);
     mem_free(sg);
 }
 

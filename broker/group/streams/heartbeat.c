@@ -51,7 +51,7 @@ static enum err open_group(struct handling *x)
         }
         g = group_find_or_create(shard, x->h.body->group_id);
         group_change_replace_classic(x->change.append, g);
-        streams_group_new(g);
+        streams_group_init(g);
     }
     x->sg = g->streams;
     x->change.g = g;
@@ -141,7 +141,7 @@ static struct streams_member *add_member(struct handling *x)
         group_timer_arm(&s->shard->timers, &x->sg->initial_delay, GROUP_TIMER_STREAMS_INITIAL,
                         s->now.mono_ms + delay_ms);
     }
-    struct streams_member *m = streams_member_new(x->sg, x->h.body->member_id);
+    struct streams_member *m = streams_member_new(x->change.g, x->h.body->member_id);
     group_roster_set_instance(&x->sg->roster, &m->base, x->h.body->instance_id);
     log_info(s->shard->log, "group", "member joins", "group=%.*s member=%.*s protocol=streams",
              SLICE_ARG(x->sg->group->id), SLICE_ARG(m->base.id));

@@ -8,17 +8,17 @@ struct streams_member *streams_member_find(const struct streams_group *sg, struc
     return map_get(&sg->roster.members, id);
 }
 
-struct streams_member *streams_member_new(struct streams_group *sg, struct slice id)
+void *streams_member_new(struct group *g, struct slice id)
 {
     struct streams_member *m = MEM_NEW(struct streams_member);
-    *m = (struct streams_member){.group = sg,
+    *m = (struct streams_member){.group = g->streams,
                                  .rebalance_timeout_ms = -1,
                                  .topology_epoch = -1,
                                  .process_id = group_own(slice_str("")),
                                  .state = STREAMS_MEMBER_STABLE};
     group_roster_member_init(&m->base, id);
     m->base.previous_epoch = -1;
-    group_roster_add(&sg->roster, &m->base);
+    group_roster_add(g->roster, &m->base);
     return m;
 }
 

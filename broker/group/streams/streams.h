@@ -92,8 +92,8 @@ extern const struct group_type STREAMS_TYPE;
 
 /* ---- group.c ---- */
 
-struct streams_group *streams_group_new(struct group *g);
-void streams_group_free(struct streams_group *sg);
+void streams_group_init(struct group *g);
+void streams_group_free(struct group *g);
 /* "Empty", "NotReady", "Assigning", "Reconciling" or "Stable". */
 const char *streams_group_state(const struct streams_group *sg);
 /* A copy of a subtopology's id that lives as long as the group. */
@@ -103,7 +103,7 @@ void streams_group_intern_tasks(struct streams_group *sg, struct streams_tasks *
 /* ---- member.c ---- */
 
 struct streams_member *streams_member_find(const struct streams_group *sg, struct slice id);
-struct streams_member *streams_member_new(struct streams_group *sg, struct slice id);
+void *streams_member_new(struct group *g, struct slice id);
 /* Takes it out of the group and frees it; its tasks are free. */
 void streams_member_remove(struct streams_member *m);
 bool streams_member_has_endpoint(const struct streams_member *m);

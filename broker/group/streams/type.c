@@ -9,11 +9,6 @@ static const char *state(const struct group *g)
     return streams_group_state(g->streams);
 }
 
-static size_t members(const struct group *g)
-{
-    return g->streams->roster.members.count;
-}
-
 static void loaded(struct step *s, struct group *g)
 {
     size_t at = 0;
@@ -23,11 +18,6 @@ static void loaded(struct step *s, struct group *g)
     }
     /* Members still have the last coordinator's number, which must not match by accident. */
     g->streams->endpoints_epoch = (int32_t)(prng_next(&s->shard->prng) % INT32_MAX);
-}
-
-static void free_group(struct group *g)
-{
-    streams_group_free(g->streams);
 }
 
 /* ---- offsets ---- */
@@ -43,7 +33,7 @@ static const struct streams_subtopology *reader_of_topic(const struct streams_gr
 
 static bool subscribes(const struct group *g, struct slice topic)
 {
-    return members(g) > 0 && reader_of_topic(g->streams, topic) != NULL;
+    return group_member_count(g) > 0 && reader_of_topic(g->streams, topic) != NULL;
 }
 
 static enum err check_fetch(const struct group *g, struct slice member_id, int32_t epoch)
@@ -57,7 +47,8 @@ static enum err check_fetch(const struct group *g, struct slice member_id, int32
 
 static enum err check_commit(const struct group *g, struct group_committer *c)
 {
-    if (c->generation < 0 && (members(g) == 0 || (c->transactional && c->member_id.len == 0))) {
+    if (c->generation < 0 &&
+        (group_member_count(g) == 0 || (c->transactional && c->member_id.len == 0))) {
         return ERR_NONE; /* an administrator, or a producer that is too old to name a member */
     }
     const struct streams_member *m = streams_member_find(g->streams, c->member_id);
@@ -189,9 +180,10 @@ const struct group_type STREAMS_TYPE = {
     .yields_to_classic = true,
     .was_skipped = true,
     .state = state,
-    .members = members,
+    .init = streams_group_init,
+    .add_member = streams_member_new,
     .loaded = loaded,
-    .free = free_group,
+    .free = streams_group_free,
     .record_all = streams_record_all,
     .tombstones = streams_tombstones_group,
     .subscribes = subscribes,
