@@ -27,7 +27,7 @@ static void replace(struct consumer_change *c, struct consumer_member *old,
     consumer_member_set_partitions(m, group_set_copy(&old->assigned), (struct group_set){0});
     consumer_tombstones_member(old, c->append);
     consumer_member_remove(old);
-    group_append_record(c->append, consumer_record_target(m, &c->append->arena));
+    consumer_record_target(m, c->append);
 }
 
 /* A static member of the classic protocol never says that it leaves. So an instance id must be

@@ -1,6 +1,5 @@
 /* One change of a consumer group: its records in one batch, its answer when they are committed. */
 #include "broker/group/consumer/consumer.h"
-#include "broker/group/records.h"
 
 void consumer_change_begin(struct consumer_change *c, struct step *s, struct group *g)
 {
@@ -23,17 +22,7 @@ static void bump_epoch(struct consumer_change *c)
 {
     consumer_subscriptions_changed(c->cg); /* the record has the hash of this epoch */
     c->cg->epoch++;
-    group_append_record(c->append, consumer_record_group(c->cg, &c->append->arena));
-}
-
-void consumer_change_member(struct consumer_change *c, const struct consumer_member *m)
-{
-    group_append_record(c->append, consumer_record_member(m, &c->append->arena));
-}
-
-void consumer_change_current(struct consumer_change *c, const struct consumer_member *m)
-{
-    group_append_record(c->append, consumer_record_current(m, &c->append->arena));
+    consumer_record_group(c->cg, c->append);
 }
 
 void consumer_change_remove(struct consumer_change *c, struct consumer_member *m)
@@ -50,7 +39,7 @@ void consumer_change_remove(struct consumer_change *c, struct consumer_member *m
      * epoch, and its late commits would be accepted. */
     if (is_empty || c->cg->assigned_ms != 0) {
         c->cg->assigned_ms = 0;
-        group_append_record(c->append, consumer_record_target_epoch(c->cg, &c->append->arena));
+        consumer_record_target_epoch(c->cg, c->append);
     }
 }
 
@@ -106,7 +95,7 @@ void consumer_change_advance(struct consumer_change *c, struct consumer_member *
         consumer_target_update(c);
     }
     if (consumer_reconcile(m, owned)) {
-        consumer_change_current(c, m);
+        consumer_record_current(m, c->append);
         log_debug(shard->log, "group", "member moves",
                   "group=%.*s member=%.*s epoch=%d assigned=%zu "
                   "revoking=%zu",

@@ -143,9 +143,6 @@ void consumer_change_finish(struct consumer_change *c, const struct group_reques
 /* Forgets the change; there must be no record in it. */
 void consumer_change_drop(struct consumer_change *c);
 
-/* Take part in a change and write the records of it: */
-void consumer_change_member(struct consumer_change *c, const struct consumer_member *m);
-void consumer_change_current(struct consumer_change *c, const struct consumer_member *m);
 /* Removes the member with its records; the group's epoch moves. */
 void consumer_change_remove(struct consumer_change *c, struct consumer_member *m);
 /* After members were removed: an all-classic rest goes back to the classic protocol. */
@@ -205,7 +202,7 @@ bool consumer_subscribers_read_all(const struct consumer_subscriber *members, si
                                    struct group_resolved topics);
 bool consumer_subscriber_reads(const struct consumer_subscriber *m, struct uuid topic);
 
-/* ---- records (records.c): written in `arena`, applied at load ---- */
+/* ---- records (records.c): each function adds its own to `p` ---- */
 
 enum {
     CONSUMER_KEY_GROUP = 3,
@@ -215,12 +212,14 @@ enum {
     CONSUMER_KEY_CURRENT = 8,
 };
 
-struct shard_record consumer_record_group(const struct consumer_group *cg, struct arena *arena);
-struct shard_record consumer_record_member(const struct consumer_member *m, struct arena *arena);
-struct shard_record consumer_record_target_epoch(const struct consumer_group *cg,
-                                                 struct arena *arena);
-struct shard_record consumer_record_target(const struct consumer_member *m, struct arena *arena);
-struct shard_record consumer_record_current(const struct consumer_member *m, struct arena *arena);
+/* The value of the member's record, made in `arena`. */
+struct slice consumer_member_value(const struct consumer_member *m, struct arena *arena);
+
+void consumer_record_group(const struct consumer_group *cg, struct group_pending_append *p);
+void consumer_record_member(const struct consumer_member *m, struct group_pending_append *p);
+void consumer_record_target_epoch(const struct consumer_group *cg, struct group_pending_append *p);
+void consumer_record_target(const struct consumer_member *m, struct group_pending_append *p);
+void consumer_record_current(const struct consumer_member *m, struct group_pending_append *p);
 /* Tombstones of the member's three records, of the group's two. */
 void consumer_tombstones_member(const struct consumer_member *m, struct group_pending_append *p);
 void consumer_tombstones_group(const struct group *g, struct group_pending_append *p);

@@ -169,7 +169,7 @@ static bool update_member(struct consumer_change *c, const struct group_request 
                           struct consumer_member *m)
 {
     const struct wire_consumer_group_heartbeat_request *body = rq->body;
-    struct shard_record before = consumer_record_member(m, &c->append->arena);
+    struct slice before = consumer_member_value(m, &c->append->arena);
     bool joins = body->member_epoch == GROUP_EPOCH_JOIN;
     bool changed = m->base.epoch == GROUP_EPOCH_JOIN && m->target.count == 0; /* it is new */
     group_roster_member_set_client(&m->base, rq);
@@ -194,9 +194,8 @@ static bool update_member(struct consumer_change *c, const struct group_request 
     }
     mem_free(m->classic_protocols);
     m->classic_protocols = NULL;
-    struct shard_record after = consumer_record_member(m, &c->append->arena);
-    if (changed || !slice_eq(before.value, after.value)) {
-        group_append_record(c->append, after);
+    if (changed || !slice_eq(before, consumer_member_value(m, &c->append->arena))) {
+        consumer_record_member(m, c->append);
     }
     return changed;
 }
@@ -311,7 +310,7 @@ static void leave(struct consumer_change *c, const struct group_request *rq)
         m->state = CONSUMER_MEMBER_STABLE;
         consumer_member_set_partitions(m, group_set_copy(&m->assigned), (struct group_set){0});
         group_timer_cancel(&c->s->shard->timers, &m->rebalance);
-        consumer_change_current(c, m);
+        consumer_record_current(m, c->append);
     } else {
         consumer_change_remove(c, m);
         consumer_change_maybe_downgrade(c);

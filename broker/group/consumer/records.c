@@ -6,16 +6,6 @@
 
 enum { VALUE = 0 };
 
-static struct slice group_key(int16_t type, struct slice group_id, struct arena *arena)
-{
-    return group_records_typed_key(type, group_id, SLICE_NULL, arena);
-}
-
-static struct slice member_key(int16_t type, const struct consumer_member *m, struct arena *arena)
-{
-    return group_records_typed_key(type, m->group->group->id, m->base.id, arena);
-}
-
 GROUP_SET_WIRE_FORM(wire_consumer_group_target_assignment_member_value_topic_partitions);
 
 /* What is assigned to a member and what it is to give up have structures of the same form. */
@@ -27,12 +17,12 @@ _Static_assert(
                wire_consumer_group_current_member_assignment_value_partitions_pending_revocation),
     "one form");
 
-struct shard_record consumer_record_group(const struct consumer_group *cg, struct arena *arena)
+void consumer_record_group(const struct consumer_group *cg, struct group_pending_append *p)
 {
     struct wire_consumer_group_metadata_value v = {cg->epoch, cg->metadata_hash};
-    return (struct shard_record){
-        .key = group_key(CONSUMER_KEY_GROUP, cg->group->id, arena),
-        .value = group_records_encode(&wire_msg_consumer_group_metadata_value, VALUE, &v, arena)};
+    group_records_add(
+        p, CONSUMER_KEY_GROUP, cg->group, NULL,
+        group_records_encode(&wire_msg_consumer_group_metadata_value, VALUE, &v, &p->arena));
 }
 
 static void fill_classic(const struct consumer_member *m,
@@ -54,7 +44,7 @@ static void fill_classic(const struct consumer_member *m,
     v->classic_member_metadata = classic;
 }
 
-struct shard_record consumer_record_member(const struct consumer_member *m, struct arena *arena)
+struct slice consumer_member_value(const struct consumer_member *m, struct arena *arena)
 {
     struct wire_consumer_group_member_metadata_value v = {
         .instance_id = m->base.instance_id,
@@ -70,31 +60,32 @@ struct shard_record consumer_record_member(const struct consumer_member *m, stru
     if (m->classic_protocols != NULL) {
         fill_classic(m, &v, arena);
     }
-    return (struct shard_record){
-        .key = member_key(CONSUMER_KEY_MEMBER, m, arena),
-        .value =
-            group_records_encode(&wire_msg_consumer_group_member_metadata_value, VALUE, &v, arena)};
+    return group_records_encode(&wire_msg_consumer_group_member_metadata_value, VALUE, &v, arena);
 }
 
-struct shard_record consumer_record_target_epoch(const struct consumer_group *cg,
-                                                 struct arena *arena)
+void consumer_record_member(const struct consumer_member *m, struct group_pending_append *p)
+{
+    group_records_add(p, CONSUMER_KEY_MEMBER, m->group->group, &m->base,
+                      consumer_member_value(m, &p->arena));
+}
+
+void consumer_record_target_epoch(const struct consumer_group *cg, struct group_pending_append *p)
 {
     struct wire_consumer_group_target_assignment_metadata_value v = {
         .assignment_epoch = cg->target_epoch, .assignment_timestamp = cg->assigned_ms};
-    return (struct shard_record){
-        .key = group_key(CONSUMER_KEY_TARGET_EPOCH, cg->group->id, arena),
-        .value = group_records_encode(&wire_msg_consumer_group_target_assignment_metadata_value,
-                                      VALUE, &v, arena)};
+    group_records_add(
+        p, CONSUMER_KEY_TARGET_EPOCH, cg->group, NULL,
+        group_records_encode(&wire_msg_consumer_group_target_assignment_metadata_value, VALUE, &v,
+                             &p->arena));
 }
 
-struct shard_record consumer_record_target(const struct consumer_member *m, struct arena *arena)
+void consumer_record_target(const struct consumer_member *m, struct group_pending_append *p)
 {
     struct wire_consumer_group_target_assignment_member_value v = {0};
-    v.topic_partitions = group_set_to_wire(&m->target, arena, &v.topic_partitions_count);
-    return (struct shard_record){
-        .key = member_key(CONSUMER_KEY_TARGET, m, arena),
-        .value = group_records_encode(&wire_msg_consumer_group_target_assignment_member_value,
-                                      VALUE, &v, arena)};
+    v.topic_partitions = group_set_to_wire(&m->target, &p->arena, &v.topic_partitions_count);
+    group_records_add(p, CONSUMER_KEY_TARGET, m->group->group, &m->base,
+                      group_records_encode(&wire_msg_consumer_group_target_assignment_member_value,
+                                           VALUE, &v, &p->arena));
 }
 
 static struct HELD *held_of(const struct consumer_member *m, const struct group_set *set,
@@ -116,62 +107,49 @@ static struct HELD *held_of(const struct consumer_member *m, const struct group_
     return held;
 }
 
-struct shard_record consumer_record_current(const struct consumer_member *m, struct arena *arena)
+void consumer_record_current(const struct consumer_member *m, struct group_pending_append *p)
 {
     struct wire_consumer_group_current_member_assignment_value v = {
         .member_epoch = m->base.epoch,
         .previous_member_epoch = m->base.previous_epoch,
         .state = (int8_t)m->state,
     };
-    v.assigned_partitions = held_of(m, &m->assigned, arena, &v.assigned_partitions_count);
+    v.assigned_partitions = held_of(m, &m->assigned, &p->arena, &v.assigned_partitions_count);
     v.partitions_pending_revocation =
-        (void *)held_of(m, &m->revoking, arena, &v.partitions_pending_revocation_count);
-    return (struct shard_record){
-        .key = member_key(CONSUMER_KEY_CURRENT, m, arena),
-        .value = group_records_encode(&wire_msg_consumer_group_current_member_assignment_value,
-                                      VALUE, &v, arena)};
+        (void *)held_of(m, &m->revoking, &p->arena, &v.partitions_pending_revocation_count);
+    group_records_add(p, CONSUMER_KEY_CURRENT, m->group->group, &m->base,
+                      group_records_encode(&wire_msg_consumer_group_current_member_assignment_value,
+                                           VALUE, &v, &p->arena));
 }
 
 void consumer_tombstones_member(const struct consumer_member *m, struct group_pending_append *p)
 {
-    struct arena *arena = &p->arena;
-    struct slice keys[] = {
-        member_key(CONSUMER_KEY_CURRENT, m, arena),
-        member_key(CONSUMER_KEY_TARGET, m, arena),
-        member_key(CONSUMER_KEY_MEMBER, m, arena),
-    };
-    for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
-        group_append_record(p, (struct shard_record){.key = keys[i]});
-    }
+    group_records_add(p, CONSUMER_KEY_CURRENT, m->group->group, &m->base, SLICE_NULL);
+    group_records_add(p, CONSUMER_KEY_TARGET, m->group->group, &m->base, SLICE_NULL);
+    group_records_add(p, CONSUMER_KEY_MEMBER, m->group->group, &m->base, SLICE_NULL);
 }
 
 void consumer_tombstones_group(const struct group *g, struct group_pending_append *p)
 {
-    struct slice keys[] = {
-        group_key(CONSUMER_KEY_TARGET_EPOCH, g->id, &p->arena),
-        group_key(CONSUMER_KEY_GROUP, g->id, &p->arena),
-    };
-    for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
-        group_append_record(p, (struct shard_record){.key = keys[i]});
-    }
+    group_records_add(p, CONSUMER_KEY_TARGET_EPOCH, g, NULL, SLICE_NULL);
+    group_records_add(p, CONSUMER_KEY_GROUP, g, NULL, SLICE_NULL);
 }
 
 void consumer_record_all(const struct group *g, struct group_pending_append *p)
 {
     const struct consumer_group *cg = g->consumer;
-    struct arena *arena = &p->arena;
     size_t at = 0;
     for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
-        group_append_record(p, consumer_record_member(m, arena));
+        consumer_record_member(m, p);
     }
-    group_append_record(p, consumer_record_group(cg, arena));
+    consumer_record_group(cg, p);
     at = 0;
     for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
-        group_append_record(p, consumer_record_target(m, arena));
+        consumer_record_target(m, p);
     }
-    group_append_record(p, consumer_record_target_epoch(cg, arena));
+    consumer_record_target_epoch(cg, p);
     at = 0;
     for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
-        group_append_record(p, consumer_record_current(m, arena));
+        consumer_record_current(m, p);
     }
 }

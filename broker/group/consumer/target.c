@@ -30,11 +30,11 @@ void consumer_target_update(struct consumer_change *c)
         }
         group_set_free(&members[i]->target);
         members[i]->target = subscribers[i].target;
-        group_append_record(c->append, consumer_record_target(members[i], &c->append->arena));
+        consumer_record_target(members[i], c->append);
     }
     cg->target_epoch = cg->epoch;
     cg->assigned_ms = c->s->now.wall_ms;
-    group_append_record(c->append, consumer_record_target_epoch(cg, &c->append->arena));
+    consumer_record_target_epoch(cg, c->append);
     log_info(c->s->shard->log, "group", "assignment", "group=%.*s epoch=%d members=%zu assignor=%s",
              SLICE_ARG(cg->group->id), cg->target_epoch, count, assignor->name);
     arena_fini(&arena);

@@ -10,38 +10,21 @@ GROUP_SET_WIRE_FORM(wire_share_group_current_member_assignment_value_assigned_pa
 GROUP_TOPICS_WIRE_FORM(wire_share_group_state_partition_metadata_value_initializing_topics);
 GROUP_TOPICS_WIRE_FORM(wire_share_group_state_partition_metadata_value_initialized_topics);
 
-static struct slice group_key(int16_t type, const struct group *g, struct group_pending_append *p)
-{
-    return group_records_typed_key(type, g->id, SLICE_NULL, &p->arena);
-}
-
-static struct slice member_key(int16_t type, const struct share_member *m,
-                               struct group_pending_append *p)
-{
-    return group_records_typed_key(type, m->group->group->id, m->base.id, &p->arena);
-}
-
-static void add(struct group_pending_append *p, struct slice key, const struct wire_message *form,
-                const void *value)
-{
-    group_append_record(
-        p, (struct shard_record){.key = key,
-                                 .value = group_records_encode(form, 0, value, &p->arena)});
-}
-
 void share_group_record_epoch(const struct share_group *sg, struct group_pending_append *p)
 {
     struct wire_share_group_metadata_value v = {.epoch = sg->epoch,
                                                 .metadata_hash = sg->metadata_hash};
-    add(p, group_key(SHARE_KEY_GROUP, sg->group, p), &wire_msg_share_group_metadata_value, &v);
+    group_records_add(p, SHARE_KEY_GROUP, sg->group, NULL,
+                      group_records_encode(&wire_msg_share_group_metadata_value, 0, &v, &p->arena));
 }
 
 void share_group_record_target_epoch(const struct share_group *sg, struct group_pending_append *p)
 {
     struct wire_share_group_target_assignment_metadata_value v = {
         .assignment_epoch = sg->target_epoch, .assignment_timestamp = sg->assigned_ms};
-    add(p, group_key(SHARE_KEY_TARGET_EPOCH, sg->group, p),
-        &wire_msg_share_group_target_assignment_metadata_value, &v);
+    group_records_add(p, SHARE_KEY_TARGET_EPOCH, sg->group, NULL,
+                      group_records_encode(&wire_msg_share_group_target_assignment_metadata_value,
+                                           0, &v, &p->arena));
 }
 
 /* With the names that the group has stored: a topic may be gone from the metadata. */
@@ -71,8 +54,9 @@ void share_group_record_states(const struct share_group *sg, struct group_pendin
                 (STATES(_deleting_topics)){.topic_id = t->id, .topic_name = t->name};
         }
     }
-    add(p, group_key(SHARE_KEY_STATES, sg->group, p),
-        &wire_msg_share_group_state_partition_metadata_value, &v);
+    group_records_add(p, SHARE_KEY_STATES, sg->group, NULL,
+                      group_records_encode(&wire_msg_share_group_state_partition_metadata_value, 0,
+                                           &v, &p->arena));
 }
 
 void share_member_record(const struct share_member *m, struct group_pending_append *p)
@@ -84,15 +68,18 @@ void share_member_record(const struct share_member *m, struct group_pending_appe
         .subscribed_topic_names = m->topics.names,
         .subscribed_topic_names_count = (int32_t)m->topics.count,
     };
-    add(p, member_key(SHARE_KEY_MEMBER, m, p), &wire_msg_share_group_member_metadata_value, &v);
+    group_records_add(
+        p, SHARE_KEY_MEMBER, m->group->group, &m->base,
+        group_records_encode(&wire_msg_share_group_member_metadata_value, 0, &v, &p->arena));
 }
 
 void share_member_record_target(const struct share_member *m, struct group_pending_append *p)
 {
     struct wire_share_group_target_assignment_member_value v = {0};
     v.topic_partitions = group_set_to_wire(&m->target, &p->arena, &v.topic_partitions_count);
-    add(p, member_key(SHARE_KEY_TARGET, m, p), &wire_msg_share_group_target_assignment_member_value,
-        &v);
+    group_records_add(p, SHARE_KEY_TARGET, m->group->group, &m->base,
+                      group_records_encode(&wire_msg_share_group_target_assignment_member_value, 0,
+                                           &v, &p->arena));
 }
 
 void share_member_record_current(const struct share_member *m, struct group_pending_append *p)
@@ -101,24 +88,23 @@ void share_member_record_current(const struct share_member *m, struct group_pend
         .member_epoch = m->base.epoch, .previous_member_epoch = m->base.previous_epoch};
     v.assigned_partitions =
         group_set_to_wire(&m->assigned, &p->arena, &v.assigned_partitions_count);
-    add(p, member_key(SHARE_KEY_CURRENT, m, p),
-        &wire_msg_share_group_current_member_assignment_value, &v);
+    group_records_add(p, SHARE_KEY_CURRENT, m->group->group, &m->base,
+                      group_records_encode(&wire_msg_share_group_current_member_assignment_value, 0,
+                                           &v, &p->arena));
 }
 
 void share_member_tombstones(const struct share_member *m, struct group_pending_append *p)
 {
-    static const int16_t KEYS[] = {SHARE_KEY_CURRENT, SHARE_KEY_TARGET, SHARE_KEY_MEMBER};
-    for (size_t i = 0; i < ARRAY_LEN(KEYS); i++) {
-        group_append_record(p, (struct shard_record){.key = member_key(KEYS[i], m, p)});
-    }
+    group_records_add(p, SHARE_KEY_CURRENT, m->group->group, &m->base, SLICE_NULL);
+    group_records_add(p, SHARE_KEY_TARGET, m->group->group, &m->base, SLICE_NULL);
+    group_records_add(p, SHARE_KEY_MEMBER, m->group->group, &m->base, SLICE_NULL);
 }
 
 void share_group_tombstones(const struct group *g, struct group_pending_append *p)
 {
-    static const int16_t KEYS[] = {SHARE_KEY_TARGET_EPOCH, SHARE_KEY_STATES, SHARE_KEY_GROUP};
-    for (size_t i = 0; i < ARRAY_LEN(KEYS); i++) {
-        group_append_record(p, (struct shard_record){.key = group_key(KEYS[i], g, p)});
-    }
+    group_records_add(p, SHARE_KEY_TARGET_EPOCH, g, NULL, SLICE_NULL);
+    group_records_add(p, SHARE_KEY_STATES, g, NULL, SLICE_NULL);
+    group_records_add(p, SHARE_KEY_GROUP, g, NULL, SLICE_NULL);
 }
 
 void share_group_record_all(const struct group *g, struct group_pending_append *p)

@@ -6,15 +6,6 @@
 
 enum { VALUE_VERSION = 0 };
 
-/* `member` NULL: of the whole group. `value` null: a tombstone. */
-static void add(struct group_pending_append *p, enum streams_key type, const struct group *g,
-                const struct streams_member *member, struct slice value)
-{
-    struct slice key = group_records_typed_key(
-        (int16_t)type, g->id, member == NULL ? SLICE_NULL : member->base.id, &p->arena);
-    group_append_record(p, (struct shard_record){.key = key, .value = value});
-}
-
 void streams_record_group(const struct streams_group *sg, struct group_pending_append *p)
 {
     struct wire_streams_key_value configs[] = {
@@ -33,22 +24,24 @@ void streams_record_group(const struct streams_group *sg, struct group_pending_a
     }
     v.stored_description_topology_epoch = sg->stored_description_epoch;
     v.failed_description_topology_epoch = sg->failed_description_epoch;
-    add(p, STREAMS_KEY_GROUP, sg->group, NULL,
+    group_records_add(
+        p, STREAMS_KEY_GROUP, sg->group, NULL,
         group_records_encode(&wire_msg_streams_group_metadata_value, VALUE_VERSION, &v, &p->arena));
 }
 
 void streams_record_topology(const struct streams_group *sg, struct group_pending_append *p)
 {
-    add(p, STREAMS_KEY_TOPOLOGY, sg->group, NULL, arena_dup(&p->arena, sg->topology->value));
+    group_records_add(p, STREAMS_KEY_TOPOLOGY, sg->group, NULL,
+                      arena_dup(&p->arena, sg->topology->value));
 }
 
 void streams_record_target_epoch(const struct streams_group *sg, struct group_pending_append *p)
 {
     struct wire_streams_group_target_assignment_metadata_value v = {sg->target_epoch,
                                                                     sg->target_ms};
-    add(p, STREAMS_KEY_TARGET_EPOCH, sg->group, NULL,
-        group_records_encode(&wire_msg_streams_group_target_assignment_metadata_value,
-                             VALUE_VERSION, &v, &p->arena));
+    group_records_add(p, STREAMS_KEY_TARGET_EPOCH, sg->group, NULL,
+                      group_records_encode(&wire_msg_streams_group_target_assignment_metadata_value,
+                                           VALUE_VERSION, &v, &p->arena));
 }
 
 struct slice streams_member_value(const struct streams_member *m, struct arena *arena)
@@ -71,7 +64,8 @@ struct slice streams_member_value(const struct streams_member *m, struct arena *
 
 void streams_record_member(const struct streams_member *m, struct group_pending_append *p)
 {
-    add(p, STREAMS_KEY_MEMBER, m->group->group, m, streams_member_value(m, &p->arena));
+    group_records_add(p, STREAMS_KEY_MEMBER, m->group->group, &m->base,
+                      streams_member_value(m, &p->arena));
 }
 
 void streams_record_target(const struct streams_member *m, struct group_pending_append *p)
@@ -80,9 +74,9 @@ void streams_record_target(const struct streams_member *m, struct group_pending_
     struct wire_streams_group_target_assignment_member_value v = {
         lists.active_tasks,        lists.active_tasks_count, lists.standby_tasks,
         lists.standby_tasks_count, lists.warmup_tasks,       lists.warmup_tasks_count};
-    add(p, STREAMS_KEY_TARGET, m->group->group, m,
-        group_records_encode(&wire_msg_streams_group_target_assignment_member_value, VALUE_VERSION,
-                             &v, &p->arena));
+    group_records_add(p, STREAMS_KEY_TARGET, m->group->group, &m->base,
+                      group_records_encode(&wire_msg_streams_group_target_assignment_member_value,
+                                           VALUE_VERSION, &v, &p->arena));
 }
 
 /* The tasks of one role; active ones with their epochs. */
@@ -125,9 +119,9 @@ void streams_record_current(const struct streams_member *m, struct group_pending
         held(&m->revoking, STREAMS_STANDBY, arena, &v.standby_tasks_pending_revocation_count);
     v.warmup_tasks_pending_revocation =
         held(&m->revoking, STREAMS_WARMUP, arena, &v.warmup_tasks_pending_revocation_count);
-    add(p, STREAMS_KEY_CURRENT, m->group->group, m,
-        group_records_encode(&wire_msg_streams_group_current_member_assignment_value, VALUE_VERSION,
-                             &v, arena));
+    group_records_add(p, STREAMS_KEY_CURRENT, m->group->group, &m->base,
+                      group_records_encode(&wire_msg_streams_group_current_member_assignment_value,
+                                           VALUE_VERSION, &v, arena));
 }
 
 void streams_record_all(const struct group *g, struct group_pending_append *p)
@@ -149,14 +143,14 @@ void streams_record_all(const struct group *g, struct group_pending_append *p)
 /* Apache Kafka refuses to load tombstones in another order than these two functions write. */
 void streams_tombstones_member(const struct streams_member *m, struct group_pending_append *p)
 {
-    add(p, STREAMS_KEY_CURRENT, m->group->group, m, SLICE_NULL);
-    add(p, STREAMS_KEY_TARGET, m->group->group, m, SLICE_NULL);
-    add(p, STREAMS_KEY_MEMBER, m->group->group, m, SLICE_NULL);
+    group_records_add(p, STREAMS_KEY_CURRENT, m->group->group, &m->base, SLICE_NULL);
+    group_records_add(p, STREAMS_KEY_TARGET, m->group->group, &m->base, SLICE_NULL);
+    group_records_add(p, STREAMS_KEY_MEMBER, m->group->group, &m->base, SLICE_NULL);
 }
 
 void streams_tombstones_group(const struct group *g, struct group_pending_append *p)
 {
-    add(p, STREAMS_KEY_TARGET_EPOCH, g, NULL, SLICE_NULL);
-    add(p, STREAMS_KEY_GROUP, g, NULL, SLICE_NULL);
-    add(p, STREAMS_KEY_TOPOLOGY, g, NULL, SLICE_NULL);
+    group_records_add(p, STREAMS_KEY_TARGET_EPOCH, g, NULL, SLICE_NULL);
+    group_records_add(p, STREAMS_KEY_GROUP, g, NULL, SLICE_NULL);
+    group_records_add(p, STREAMS_KEY_TOPOLOGY, g, NULL, SLICE_NULL);
 }
