@@ -57,6 +57,7 @@ void broker_api_share_state(void *arg, struct net_request *req)
         share_items_of(wire_request(req->header.api_key), req->body, &req->arena, &pending->count);
     pending->waiting = 1; /* until all are submitted */
     struct pending_item *all = ARENA_ARRAY(&req->arena, pending->count, struct pending_item);
+    bool may_reuse_epoch = broker_client_has(arg, req->conn, HABIT_REUSES_STATE_EPOCH);
     for (size_t i = 0; i < pending->count; i++) {
         struct share_item *item = &pending->items[i];
         all[i] = (struct pending_item){{on_reply}, pending, item};
@@ -65,7 +66,7 @@ void broker_api_share_state(void *arg, struct net_request *req)
             .call = (enum share_call)(req->header.api_key - share_call_api(SHARE_CALL_INITIALIZE)),
             .key = item->key,
             .state = item->state,
-            .may_reuse_epoch = broker_client_has(arg, req->conn, HABIT_REUSES_STATE_EPOCH)};
+            .may_reuse_epoch = may_reuse_epoch};
         item->state = SHARE_STATE_NONE;
         item->error = broker_share_states_submit(
             states, broker_share_states_partition(states, item->key), &request);
