@@ -55,8 +55,8 @@ void broker_api_offset_commit(void *broker, struct net_request *req);
 void broker_api_offset_delete(void *broker, struct net_request *req);
 void broker_api_delete_groups(void *broker, struct net_request *req);
 void broker_api_offset_fetch(void *broker, struct net_request *req);
-/* For one whose only group is not coordinated here. */
-void broker_api_relay_offset_fetch(struct broker *broker, struct net_request *req);
+/* For one whose only group is not coordinated here. `may_wait`: for open transactions. */
+void broker_api_relay_offset_fetch(struct broker *broker, struct net_request *req, bool may_wait);
 void broker_api_consumer_group_describe(void *broker, struct net_request *req);
 void broker_api_streams_group_heartbeat(void *broker, struct net_request *req);
 void broker_api_streams_group_describe(void *broker, struct net_request *req);

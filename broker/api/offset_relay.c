@@ -35,7 +35,8 @@ static void on_offsets(void *arg, enum err e, const void *body, struct net_respo
     struct relay *relay = arg;
     struct net_request *req = relay->req;
     const struct wire_offset_fetch_response *got = body;
-    if (e != ERR_NONE || got->groups_count != 1 || is_refused(got->groups)) {
+    if (e != ERR_NONE || got->groups_count < 1 || is_refused(got->groups) ||
+        is_refused(&got->groups[got->groups_count - 1])) {
         net_request_close(req);
         return;
     }
@@ -54,7 +55,7 @@ static bool names_all(const struct wire_offset_fetch_request_groups *group)
     return group->topics_count >= 0 && !group_id_has_two_spellings(group->group_id);
 }
 
-void broker_api_relay_offset_fetch(struct broker *broker, struct net_request *req)
+void broker_api_relay_offset_fetch(struct broker *broker, struct net_request *req, bool may_wait)
 {
     const struct wire_offset_fetch_request *request = req->body;
     const struct metadata_topic *topic =
@@ -70,8 +71,12 @@ void broker_api_relay_offset_fetch(struct broker *broker, struct net_request *re
         net_request_close(req);
         return;
     }
-    struct wire_offset_fetch_request relayed = {
-        .groups = &relay->group, .groups_count = 1, .require_stable = request->require_stable};
+    /* A request for several groups never waits, so a second entry without topics prevents that. */
+    struct wire_offset_fetch_request_groups groups[] = {
+        relay->group, {.group_id = relay->group.group_id, .member_epoch = -1}};
+    struct wire_offset_fetch_request relayed = {.groups = groups,
+                                                .groups_count = may_wait ? 1 : 2,
+                                                .require_stable = request->require_stable};
     struct net_call_args args = {.api = WIRE_API_OFFSET_FETCH,
                                  .version =
                                      (int16_t)max_i64(req->header.api_version, VERSION_BATCHED),

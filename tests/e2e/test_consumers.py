@@ -299,13 +299,16 @@ def the_waits_of_one_connection_do_not_add_up(cluster: Cluster) -> None:
     other = f"broker-{roles(cluster)[1]}"
     with ExitStack() as stack:
         member = stack.enter_context(coordinator(cluster.bootstrap, group))
-        relayed = [stack.enter_context(connect(cluster, other, "librdkafka")) for _ in range(3)]
+        relayed = [stack.enter_context(connect(cluster, other, "librdkafka")) for _ in range(30)]
         named = {"GroupId": group, "Topics": [partition_of(cluster, member, topic, 8)]}
         producer.begin_transaction()
         producer.send_offsets_to_transaction([TopicPartition(topic, 0, 1)],
                                              consumer.consumer_group_metadata(), 60)
         began = time.monotonic()
-        sent = [(link, fetch_offsets(link, 8, named)) for link in [member] * 4 + relayed]
+        sent = [(link, fetch_offsets(link, 8, named)) for link in [member] * 30 + relayed]
+        # One client's fetches are relayed one by one. The last ones, of all topics, need no wait.
+        sent += [(relayed[0], fetch_offsets(relayed[0], 8, asked))
+                 for asked in [named] * 30 + [{"GroupId": group, "Topics": None}] * 4]
         for link, number in sent:
             assert not errors(link.answer("OffsetFetch", 8, to=number))
         assert 2.9 < time.monotonic() - began < 9
