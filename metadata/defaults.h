@@ -27,7 +27,10 @@ struct settings_view;
 enum { METADATA_DEFAULTS_LEVEL_QUEUES = 2, METADATA_DEFAULTS_LEVEL_NEWEST = 2 };
 
 /* Is the feature at level 1 or higher? `image` may be NULL. */
-bool metadata_has_safe_defaults(const struct metadata_image *image);
+static inline bool metadata_has_safe_defaults(const struct metadata_image *image)
+{
+    return image != NULL && metadata_feature_level(image, slice_str(METADATA_DEFAULTS_FEATURE)) > 0;
+}
 
 /* ---- the default factor ----
  *

@@ -36,17 +36,12 @@ static int64_t weak_value(struct slice name, struct slice value)
     return 0;
 }
 
-/* It does not call metadata/defaults.c, which reads the settings through this file. */
-static bool list_counts(const struct metadata_image *image)
-{
-    return image != NULL && metadata_feature_level(image, slice_str(METADATA_DEFAULTS_FEATURE)) > 0;
-}
-
 bool settings_may_ignore(const struct metadata_image *image, struct slice list)
 {
     bool may = true;
     for (struct slice line, name; may && settings_next_item(&list, &line);) {
-        may = list_counts(image) && text_item(&line, '=', &name) && weak_value(name, line) > 0;
+        may = metadata_has_safe_defaults(image) && text_item(&line, '=', &name) &&
+              weak_value(name, line) > 0;
     }
     return may;
 }
@@ -55,7 +50,7 @@ bool settings_line_is_ignored(const struct metadata_image *image, const char *na
                               const char *value)
 {
     int64_t number = value == NULL ? 0 : weak_value(slice_str(name), slice_str(value));
-    if (number == 0 || !list_counts(image)) {
+    if (number == 0 || !metadata_has_safe_defaults(image)) {
         return false;
     }
     struct slice rest = metadata_config_get(image, METADATA_CONFIG_BROKER, slice_str(""),
