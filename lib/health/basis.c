@@ -222,16 +222,10 @@ static void read_facts(struct reading *r, const struct health_facts *facts)
 
 static bool has_topic(const struct health_site *site, const char *name)
 {
-    struct slice topic = slice_str(name);
     if (site->facts == NULL) {
-        return metadata_topic_by_name(site->view->image, topic) != NULL;
+        return metadata_topic_by_name(site->view->image, slice_str(name)) != NULL;
     }
-    for (size_t i = 0; i < site->facts->partition_count; i++) {
-        if (slice_eq(site->facts->partitions[i].topic, topic)) {
-            return true;
-        }
-    }
-    return site->facts->source == NULL; /* it may exist */
+    return health_has_topic(site->facts, name) || site->facts->source == NULL; /* it may exist */
 }
 
 /* A copy of ZooKeeper has no registrations, so its replicas stand in for them. It counts no more
@@ -281,8 +275,8 @@ struct health_basis health_basis_of(const struct health_site *site, struct arena
                                     .has_defaults = !facts->lacks_defaults,
                                     .has_elr = !facts->lacks_elr};
     for (size_t i = 0; i < facts->broker_count; i++) {
-        struct health_conditions own = health_conditions_of(facts, facts->brokers[i].id);
-        r.basis.is_dev |= health_find_condition(own, WIRE_CONDITION_DEV, NULL) != NULL;
+        r.basis.is_dev |=
+            health_condition_of(facts, facts->brokers[i].id, WIRE_CONDITION_DEV) != NULL;
     }
     read_facts(&r, facts);
     return r.basis;

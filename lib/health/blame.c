@@ -112,12 +112,10 @@ static bool judge_probe(const struct wire_probed_link *probe, int64_t lag_max_ms
 static void judge_syncs(const struct health_facts *facts, struct health_node *node,
                         int64_t delay_ms)
 {
-    struct health_conditions own = health_conditions_of(facts, node->id);
-    for (const struct wire_condition *c = own.items; c != NULL && c < own.items + own.count; c++) {
-        if (c->kind == WIRE_CONDITION_SYNC_TIME && c->value >= delay_ms / SYNCS_IN_A_DELAY_MAX &&
-            (node->slow_syncs == NULL || c->value > node->slow_syncs->value)) {
-            node->slow_syncs = c;
-        }
+    const struct wire_condition *c = health_condition_of(facts, node->id, WIRE_CONDITION_SYNC_TIME);
+    if (c != NULL && c->value >= delay_ms / SYNCS_IN_A_DELAY_MAX &&
+        (node->slow_syncs == NULL || c->value > node->slow_syncs->value)) {
+        node->slow_syncs = c;
     }
 }
 
@@ -125,8 +123,7 @@ static void judge_syncs(const struct health_facts *facts, struct health_node *no
 static bool is_delayed_by_storm(const struct health_facts *facts,
                                 const struct wire_probed_link *probe)
 {
-    struct health_conditions own = health_conditions_of(facts, probe->node_id);
-    return health_find_condition(own, WIRE_CONDITION_HANDSHAKES, NULL) != NULL &&
+    return health_condition_of(facts, probe->node_id, WIRE_CONDITION_HANDSHAKES) != NULL &&
            (probe->failure == WIRE_FAILURE_SILENT ||
             (probe->failure == WIRE_FAILURE_CONNECT && probe->round_trip_ms >= 0) ||
             probe->round_trip_ms >= HEALTH_ROUND_TRIP_SLOW_MS);
@@ -283,27 +280,12 @@ static bool blame_common_ends(struct health_blame *blame, enum health_fault faul
     return true;
 }
 
-/* Of the broker's slowest log directory, or NULL. */
-static const struct wire_condition *slowest_of(const struct health_facts *facts, int32_t id,
-                                               enum wire_condition_kind kind)
-{
-    struct health_conditions own = health_conditions_of(facts, id);
-    const struct wire_condition *slowest = NULL;
-    for (int32_t i = 0; i < own.count; i++) {
-        const struct wire_condition *c = &own.items[i];
-        if (c->kind == (int8_t)kind && (slowest == NULL || c->value > slowest->value)) {
-            slowest = c;
-        }
-    }
-    return slowest;
-}
-
 static bool are_others_quicker(const struct health_facts *facts, int32_t id, int64_t sync_ms)
 {
     int64_t others_ms = -1;
     for (size_t i = 0; i < facts->broker_count; i++) {
         const struct wire_condition *syncs =
-            slowest_of(facts, facts->brokers[i].id, WIRE_CONDITION_SYNC_TIME);
+            health_condition_of(facts, facts->brokers[i].id, WIRE_CONDITION_SYNC_TIME);
         if (syncs != NULL && facts->brokers[i].id != id) {
             others_ms = max_i64(others_ms, syncs->value);
         }
@@ -316,7 +298,8 @@ static void name_slowest_disk(struct health_blame *blame, const struct health_fa
 {
     for (size_t i = 0; i < facts->broker_count; i++) {
         struct health_node *node = find_node(blame, facts->brokers[i].id);
-        const struct wire_condition *syncs = slowest_of(facts, node->id, WIRE_CONDITION_SLOW_DISK);
+        const struct wire_condition *syncs =
+            health_condition_of(facts, node->id, WIRE_CONDITION_SLOW_DISK);
         if (node->slow_syncs == NULL && syncs != NULL &&
             are_others_quicker(facts, node->id, syncs->value)) {
             node->slow_syncs = syncs;
@@ -336,7 +319,8 @@ static bool blame_slow_brokers(struct health_blame *blame, const struct health_f
         if (appends != NULL) {
             judge_syncs(facts, node, appends->value);
         }
-        const struct wire_condition *syncs = slowest_of(facts, node->id, WIRE_CONDITION_SLOW_DISK);
+        const struct wire_condition *syncs =
+            health_condition_of(facts, node->id, WIRE_CONDITION_SLOW_DISK);
         if (node->slow_syncs == NULL && syncs != NULL && syncs->value >= WIRE_DISK_LONG_SYNC_MS) {
             node->slow_syncs = syncs; /* once it is replaced, no write waits for it */
         }

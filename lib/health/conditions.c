@@ -3,8 +3,7 @@
 
 enum { FAILOVER_WARNS_MS = 15 * 60 * 1000 };
 
-/* As a broker has passed them on. */
-static struct health_conditions probed_conditions(const struct health_facts *facts, int32_t id,
+struct health_conditions health_probed_conditions(const struct health_facts *facts, int32_t id,
                                                   bool is_controller)
 {
     for (size_t i = 0; i < facts->broker_count; i++) {
@@ -20,11 +19,6 @@ static struct health_conditions probed_conditions(const struct health_facts *fac
     return (struct health_conditions){0};
 }
 
-struct health_conditions health_controller_conditions(const struct health_facts *facts, int32_t id)
-{
-    return probed_conditions(facts, id, true);
-}
-
 struct health_conditions health_conditions_of(const struct health_facts *facts, int32_t id)
 {
     const struct health_broker *broker = health_find_broker(facts, id);
@@ -32,7 +26,7 @@ struct health_conditions health_conditions_of(const struct health_facts *facts, 
         return (struct health_conditions){broker->stats->conditions,
                                           broker->stats->conditions_count};
     }
-    return probed_conditions(facts, id, broker == NULL);
+    return health_probed_conditions(facts, id, broker == NULL);
 }
 
 const struct wire_condition *health_find_condition(struct health_conditions conditions,
@@ -48,18 +42,30 @@ const struct wire_condition *health_find_condition(struct health_conditions cond
     return NULL;
 }
 
+const struct wire_condition *health_condition_of(const struct health_facts *facts, int32_t id,
+                                                 enum wire_condition_kind kind)
+{
+    struct health_conditions own = health_conditions_of(facts, id);
+    const struct wire_condition *highest = NULL;
+    for (int32_t i = 0; i < own.count; i++) {
+        const struct wire_condition *c = &own.items[i];
+        if (c->kind == (int8_t)kind && (highest == NULL || c->value > highest->value)) {
+            highest = c;
+        }
+    }
+    return highest;
+}
+
 struct slice health_release_of(const struct health_facts *facts, int32_t id)
 {
-    const struct wire_condition *release =
-        health_find_condition(health_conditions_of(facts, id), WIRE_CONDITION_RELEASE, NULL);
+    const struct wire_condition *release = health_condition_of(facts, id, WIRE_CONDITION_RELEASE);
     return release == NULL ? SLICE_NULL : release->detail;
 }
 
 bool health_takes_no_connections(const struct health_facts *facts, int32_t id)
 {
-    struct health_conditions conditions = health_conditions_of(facts, id);
-    return health_find_condition(conditions, WIRE_CONDITION_CONNECTION_LIMIT, NULL) != NULL ||
-           health_find_condition(conditions, WIRE_CONDITION_DESCRIPTORS, NULL) != NULL;
+    return health_condition_of(facts, id, WIRE_CONDITION_CONNECTION_LIMIT) != NULL ||
+           health_condition_of(facts, id, WIRE_CONDITION_DESCRIPTORS) != NULL;
 }
 
 static void check_limit(const struct evaluation *e, int32_t id, struct slice setting)
@@ -247,8 +253,8 @@ static void check_disk_speed(const struct evaluation *e, const struct health_nod
 /* Of a combined node, only the controller knows it. */
 static void check_copy(const struct evaluation *e, int32_t id)
 {
-    const struct wire_condition *copy =
-        health_find_condition(probed_conditions(e->facts, id, true), WIRE_CONDITION_COPY, NULL);
+    const struct wire_condition *copy = health_find_condition(
+        health_probed_conditions(e->facts, id, true), WIRE_CONDITION_COPY, NULL);
     if (copy != NULL) {
         health_fail(health_add(e->report, HEALTH_CONTROLLER,
                                arena_printf(e->arena, "controller %" PRId32, id),
@@ -260,10 +266,9 @@ static void check_copy(const struct evaluation *e, int32_t id)
     }
 }
 
-static void check_names(const struct evaluation *e, int32_t id, struct health_conditions conditions)
+static void check_names(const struct evaluation *e, int32_t id)
 {
-    const struct wire_condition *c =
-        health_find_condition(conditions, WIRE_CONDITION_NAME_TAKEN, NULL);
+    const struct wire_condition *c = health_condition_of(e->facts, id, WIRE_CONDITION_NAME_TAKEN);
     if (c != NULL) {
         health_fail(health_add(e->report, HEALTH_DISK, health_node_name(e, id),
                                "it cannot store %.*s: its file system ignores case, and a topic "
@@ -285,7 +290,7 @@ void health_check_conditions(const struct evaluation *e)
         }
         check_disk_speed(e, e->blame.nodes[i]);
         check_copy(e, id);
-        check_names(e, id, conditions);
+        check_names(e, id);
     }
 }
 

@@ -47,14 +47,13 @@ const char *health_foresee_refusal(const struct health_facts *facts, struct aren
         return NULL;
     }
     size_t widest = 0;
-    bool is_new = true;
     for (size_t i = 0; i < facts->partition_count; i++) {
         const struct health_partition *p = &facts->partitions[i];
         size_t target = p->target.count > 0 ? p->target.count : p->replicas.count;
         widest = max_size(widest, min_size(p->replicas.count, target));
-        is_new &= !slice_eq_str(p->topic, "__consumer_offsets");
     }
-    is_new &= facts->source != NULL && health_hidden_partitions(facts) == NULL;
+    bool is_new = !health_has_topic(facts, "__consumer_offsets") && facts->source != NULL &&
+                  health_hidden_partitions(facts) == NULL;
     size_t usable = count_usable(facts, arena);
     for (size_t i = 0; i < facts->broker_count; i++) {
         const struct health_broker *broker = &facts->brokers[i];

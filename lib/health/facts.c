@@ -28,6 +28,16 @@ const struct health_voter *health_find_voter(const struct health_facts *facts, i
     return NULL;
 }
 
+bool health_has_topic(const struct health_facts *facts, const char *name)
+{
+    for (size_t i = 0; i < facts->partition_count; i++) {
+        if (slice_eq_str(facts->partitions[i].topic, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 size_t health_count_unfenced(const struct health_facts *facts)
 {
     size_t count = 0;

@@ -150,25 +150,14 @@ static void describe_topics(const struct health_site *site, struct health_report
 
 /* ---- syncs ---- */
 
-/* Of its slowest log directory; -1: it has not measured one. */
-static int64_t sync_ms_of(const struct health_facts *facts, int32_t id)
-{
-    struct health_conditions conditions = health_conditions_of(facts, id);
-    int64_t ms = -1;
-    for (int32_t i = 0; i < conditions.count; i++) {
-        if (conditions.items[i].kind == WIRE_CONDITION_SYNC_TIME) {
-            ms = max_i64(ms, conditions.items[i].value);
-        }
-    }
-    return ms;
-}
-
 static void describe_syncs(const struct health_facts *facts, struct health_report *report)
 {
     bool would_stall = false;
     for (size_t i = 0; i < facts->broker_count; i++) {
         int32_t id = facts->brokers[i].id;
-        int64_t ms = sync_ms_of(facts, id);
+        const struct wire_condition *syncs =
+            health_condition_of(facts, id, WIRE_CONDITION_SYNC_TIME);
+        int64_t ms = syncs == NULL ? -1 : syncs->value;
         size_t logs = 0;
         for (size_t k = 0; k < facts->partition_count; k++) {
             logs += metadata_ids_contain(facts->partitions[k].replicas, id);
@@ -197,11 +186,7 @@ static void describe_syncs(const struct health_facts *facts, struct health_repor
 
 bool health_has_queues(const struct health_facts *facts)
 {
-    bool has_queues = false;
-    for (size_t i = 0; facts != NULL && i < facts->partition_count; i++) {
-        has_queues |= slice_eq_str(facts->partitions[i].topic, "__share_group_state");
-    }
-    return has_queues;
+    return facts != NULL && health_has_topic(facts, "__share_group_state");
 }
 
 void health_outlook_of_queues(const struct wire_describe_configs_response *groups,

@@ -20,6 +20,10 @@ struct health_setting {
 struct health_setting health_setting_of(const struct wire_describe_configs_response_results *all,
                                         const char *name);
 
+/* Fills a DescribeConfigs request for all settings of that node. */
+void health_request_settings(int32_t id, struct arena *arena,
+                             struct wire_describe_configs_request *request);
+
 /* Either a survey, or the metadata with one broker's settings. */
 struct health_site {
     const struct health_facts *facts;

@@ -26,8 +26,14 @@ const struct wire_condition *health_find_condition(struct health_conditions cond
                                                    enum wire_condition_kind kind,
                                                    const char *detail);
 
-/* Those of a controller, as a broker has passed them on. */
-struct health_conditions health_controller_conditions(const struct health_facts *facts, int32_t id);
+/* Returns the node's condition of that kind with the highest value, which is that of its slowest
+ * log directory if each has one. NULL: there is none. */
+const struct wire_condition *health_condition_of(const struct health_facts *facts, int32_t id,
+                                                 enum wire_condition_kind kind);
+
+/* Those of the node in one role, as a broker has passed them on. */
+struct health_conditions health_probed_conditions(const struct health_facts *facts, int32_t id,
+                                                  bool is_controller);
 
 /* It is at a connection limit, or has no descriptors. */
 bool health_takes_no_connections(const struct health_facts *facts, int32_t id);

@@ -68,8 +68,7 @@ static void check_features(const struct evaluation *e)
 {
     const struct wire_condition *kept = NULL;
     for (size_t i = 0; kept == NULL && i < e->facts->broker_count; i++) {
-        kept = health_find_condition(health_conditions_of(e->facts, e->facts->brokers[i].id),
-                                     WIRE_CONDITION_KEPT_BACK, NULL);
+        kept = health_condition_of(e->facts, e->facts->brokers[i].id, WIRE_CONDITION_KEPT_BACK);
     }
     if (kept != NULL && !e->facts->by_node) {
         health_warn(health_add(e->report, HEALTH_CONTROLLER, "features", "%.*s was not raised",

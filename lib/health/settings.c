@@ -9,6 +9,7 @@
 #include "metadata/settings/roles.h"
 #include "metadata/settings/unsupported.h"
 #include "base/search.h"
+#include "proto/kafka/wire.h"
 
 /* What each node has its own value of. */
 static const char *const own[] = {"advertised.listeners",
@@ -26,11 +27,8 @@ static const char *const own[] = {"advertised.listeners",
 
 static bool is_own(struct slice name)
 {
-    static const char listener[] = "listener.name.";
-    static const char tls[] = "ssl.";
-    return strings_contain(own, ARRAY_LEN(own), name) ||
-           (name.len > strlen(listener) && memcmp(name.data, listener, strlen(listener)) == 0) ||
-           (name.len > strlen(tls) && memcmp(name.data, tls, strlen(tls)) == 0);
+    return strings_contain(own, ARRAY_LEN(own), name) || text_begins(name, "listener.name.") ||
+           text_begins(name, "ssl.");
 }
 
 #define ENTRY struct wire_describe_configs_response_results_configs
@@ -52,6 +50,15 @@ struct health_setting health_setting_of(const struct wire_describe_configs_respo
         }
     }
     return found;
+}
+
+void health_request_settings(int32_t id, struct arena *arena,
+                             struct wire_describe_configs_request *request)
+{
+    WIRE_ALLOC(request->resources, describe_configs_request_resources, arena, 1);
+    request->resources->resource_type = METADATA_CONFIG_BROKER;
+    request->resources->resource_name = slice_str(arena_printf(arena, "%" PRId32, id));
+    request->resources->configuration_keys_count = -1;
 }
 
 struct metadata_ids health_dedicated_controllers(const struct health_facts *facts,
@@ -79,7 +86,7 @@ struct metadata_ids health_dedicated_controllers(const struct health_facts *fact
 struct health_setting health_controller_setting(const struct health_facts *facts, int32_t id,
                                                 const char *name)
 {
-    struct health_conditions said = health_controller_conditions(facts, id);
+    struct health_conditions said = health_probed_conditions(facts, id, true);
     struct health_setting found = {.source = SETTINGS_SOURCE_DEFAULT};
     for (int32_t i = 0; i < said.count; i++) {
         struct slice key;

@@ -182,8 +182,7 @@ struct health_stop health_may_stop(const struct health_facts *facts, int32_t nod
     if (!is_voter && !is_broker && !metadata_ids_contain(facts->quorum.observers, node)) {
         return not_now("the cluster has no such node");
     }
-    if (health_find_condition(health_conditions_of(facts, node), WIRE_CONDITION_GROUPS_FILE,
-                              NULL) != NULL) {
+    if (health_condition_of(facts, node, WIRE_CONDITION_GROUPS_FILE) != NULL) {
         return not_now(HEALTH_REFUSED_GROUPS);
     }
     struct health_blame blame = health_blame(facts, arena);
@@ -194,8 +193,7 @@ struct health_stop health_may_stop(const struct health_facts *facts, int32_t nod
     struct health_stop stop = as_voter.verdict >= as_broker.verdict ? as_voter : as_broker;
     /* Not NOT_NOW, as a certificate with another subject is meant to be loaded by a restart. */
     if (stop.verdict == HEALTH_STOP_SAFE &&
-        health_find_condition(health_conditions_of(facts, node), WIRE_CONDITION_CERTIFICATE_FILES,
-                              NULL) != NULL) {
+        health_condition_of(facts, node, WIRE_CONDITION_CERTIFICATE_FILES) != NULL) {
         stop.verdict = HEALTH_STOP_OUTAGE;
         stop.reason = HEALTH_REFUSED_FILES;
     }

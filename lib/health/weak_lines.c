@@ -15,8 +15,8 @@ struct health_file *health_files(const struct health_facts *facts, struct arena 
         bool is_broker = i < facts->broker_count;
         f->id = is_broker ? facts->brokers[i].id : controllers.items[i - facts->broker_count];
         f->node = arena_printf(arena, "%s %" PRId32, is_broker ? "broker" : "controller", f->id);
-        const struct wire_condition *said = health_find_condition(
-            health_conditions_of(facts, f->id), WIRE_CONDITION_WEAK_LINES, NULL);
+        const struct wire_condition *said =
+            health_condition_of(facts, f->id, WIRE_CONDITION_WEAK_LINES);
         f->path = said == NULL ? SLICE_NULL : said->detail;
         f->is_known = text_item(&f->path, ' ', &f->obeyed) && text_item(&f->path, ' ', &f->ignored);
     }

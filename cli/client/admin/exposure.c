@@ -20,10 +20,7 @@ static struct client_call call_for_settings(struct cli *cli, int32_t id)
 {
     struct wire_describe_configs_request *request =
         wire_new(&wire_msg_describe_configs_request, &cli->arena);
-    WIRE_ALLOC(request->resources, describe_configs_request_resources, &cli->arena, 1);
-    request->resources->resource_type = METADATA_CONFIG_BROKER;
-    request->resources->resource_name = slice_str(arena_printf(&cli->arena, "%" PRId32, id));
-    request->resources->configuration_keys_count = -1;
+    health_request_settings(id, &cli->arena, request);
     return *CLIENT_CALL(id, DESCRIBE_CONFIGS, CONFIGS_VERSION, request);
 }
 

@@ -100,15 +100,9 @@ static void add_controllers(struct mixed *m, const struct quorum *quorum)
 /* All settings of the node; NULL: it does not answer. */
 static const RESULT *ask_settings(struct cli *cli, int32_t id)
 {
-    struct wire_describe_configs_request_resources resource = {
-        .resource_type = METADATA_CONFIG_BROKER,
-        .resource_name = slice_str(arena_printf(&cli->arena, "%" PRId32, id)),
-        .configuration_keys_count = -1};
-    struct wire_describe_configs_request request;
+    struct wire_describe_configs_request request = {0};
     const void *answer;
-    wire_init(&wire_msg_describe_configs_request, &request);
-    request.resources = &resource;
-    request.resources_count = 1;
+    health_request_settings(id, &cli->arena, &request);
     if (!client_has_node(cli, id) ||
         client_call_once(cli, CLIENT_CALL(id, DESCRIBE_CONFIGS, 4, &request), &answer) !=
             ERR_NONE) {

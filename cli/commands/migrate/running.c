@@ -7,6 +7,7 @@
 #include "cli/commands/migrate/handover.h"
 #include "cli/commands/migrate/remote.h"
 #include "daemon/settings/jvm_options.h"
+#include "health/outlook.h"
 #include "store/store.h"
 
 enum { DESCRIBE_CONFIGS_VERSION = 2, CALL_MS = 10000 }; /* Apache Kafka 2.0 has that version */
@@ -31,17 +32,9 @@ static void adopt(struct migration *m, struct migrate_broker *broker, const char
 static enum err describe(struct migration *m, struct migrate_broker *broker, const char *file)
 {
     struct cli *cli = m->cli;
-    struct wire_describe_configs_request request;
-    struct wire_describe_configs_request_resources resource;
+    struct wire_describe_configs_request request = {.include_synonyms = true};
     const void *body;
-    wire_init(&wire_msg_describe_configs_request, &request);
-    wire_init(&wire_msg_describe_configs_request_resources, &resource);
-    resource.resource_type = METADATA_CONFIG_BROKER;
-    resource.resource_name = slice_str(arena_printf(&cli->arena, "%" PRId32, broker->id));
-    resource.configuration_keys_count = -1;
-    request.resources = &resource;
-    request.resources_count = 1;
-    request.include_synonyms = true;
+    health_request_settings(broker->id, &cli->arena, &request);
     enum err e = client_call(
         cli, CLIENT_CALL(CLIENT_ANY, DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION, &request), &body);
     migrate_check_vendor(net_client_vendor(client_node_net(cli, CLIENT_ANY)),

@@ -167,12 +167,7 @@ static enum survey_next take_brokers(struct visit *visit, enum err e, const void
 static bool fill_settings(struct visit *visit, void *body)
 {
     struct wire_describe_configs_request *request = body;
-    request->resources = ARENA_NEW(arena_of(visit), struct wire_describe_configs_request_resources);
-    request->resources_count = 1;
-    request->resources->resource_type = METADATA_CONFIG_BROKER;
-    request->resources->resource_name =
-        slice_str(arena_printf(arena_of(visit), "%" PRId32, visit->seen.id));
-    request->resources->configuration_keys_count = -1;
+    health_request_settings(visit->seen.id, arena_of(visit), request);
     request->include_synonyms = !visit->survey->options.by_node;
     return !is_bootstrap(visit);
 }
