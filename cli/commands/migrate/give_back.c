@@ -204,13 +204,14 @@ enum err give_back_metadata(struct migration *m, const struct metadata_image *qu
     return e;
 }
 
-void give_back_find_drift(struct migration *m, const struct metadata_image *quorum,
-                          struct migrate_findings *findings)
+bool give_back_print_drift(struct migration *m, const struct metadata_image *quorum,
+                           struct buf *out)
 {
+    struct migrate_findings drift = {.items = NULL};
     struct migrate_tree notifications = {.znodes = {0}};
     struct migrate_changes back = {.items = NULL};
     if (m->zookeeper == NULL || m->image == NULL || slice_is_null(m->guard.attempt)) {
-        return;
+        return false;
     }
     if (migrate_zookeeper_read_notifications(m->zookeeper, &notifications, &m->cli->why) !=
         ERR_NONE) {
@@ -220,25 +221,25 @@ void give_back_find_drift(struct migration *m, const struct metadata_image *quor
     migrate_find_drift(&(struct migrate_drift){&notifications,
                                                migrate_drift_start(&m->tree, quorum), quorum, &back,
                                                .arena = &back.arena},
-                       findings);
+                       &drift);
+    size_t count = migration_print(&drift, MIGRATE_STOP, "Changed in ZooKeeper only", out);
+    migrate_findings_fini(&drift);
     migrate_changes_fini(&back);
     migrate_tree_fini(&notifications);
+    return count > 0;
 }
 
 /* Access that an operator believes to be revoked must not stay open unnoticed. */
 void give_back_need_no_drift(struct migration *m, const struct metadata_image *quorum)
 {
-    struct migrate_findings drift = {.items = NULL};
     struct buf out = {0};
-    give_back_find_drift(m, quorum, &drift);
-    if (drift.stops > 0 && !cli_has(m->cli, "discard-zookeeper-changes")) {
-        (void)migration_print(&drift, MIGRATE_STOP, "Changed in ZooKeeper only", &out);
+    if (give_back_print_drift(m, quorum, &out) && !cli_has(m->cli, "discard-zookeeper-changes")) {
         cli_fail(
             m->cli,
             "nothing was changed. If craft has what you want, say --discard-zookeeper-changes%.*s",
             SLICE_ARG(buf_slice(&out)));
     }
-    migrate_findings_fini(&drift);
+    buf_fini(&out);
 }
 
 /* ---- the brokers' directories ---- */

@@ -31,9 +31,10 @@ enum err give_back_metadata(struct migration *m, const struct metadata_image *qu
  * They stop no way back. `image` may be NULL. */
 void give_back_name_ignored(struct migration *m, const struct metadata_image *image);
 
-/* Adds the findings of migrate/tree/drift.h, if ZooKeeper is connected and guarded. */
-void give_back_find_drift(struct migration *m, const struct metadata_image *quorum,
-                          struct migrate_findings *findings);
+/* Appends the findings of migrate/tree/drift.h, if ZooKeeper is connected and guarded. Returns
+ * whether there are any. */
+bool give_back_print_drift(struct migration *m, const struct metadata_image *quorum,
+                           struct buf *out);
 
 /* The command ends if there are any, unless --discard-zookeeper-changes is given. */
 void give_back_need_no_drift(struct migration *m, const struct metadata_image *quorum);

@@ -272,8 +272,7 @@ void migration_need_no_rolling(const struct migration *m)
 
 void migration_need_own(struct migration *m)
 {
-    struct migrate_findings others = {.items = NULL};
-    struct buf out = {0};
+    struct migration others = {.cli = m->cli}; /* the findings so far do not block this */
     if (m->image == NULL) {
         migration_need_clear(m);
         UNREACHABLE();
@@ -283,11 +282,9 @@ void migration_need_own(struct migration *m)
         cli_fail(m->cli, "the migration in %s belongs to cluster %.*s, but ZooKeeper has %.*s",
                  m->dir, SLICE_ARG(m->state.cluster_id), SLICE_ARG(cluster_id));
     }
-    migrate_check_holder(&m->tree, m->state.attempt, &others);
-    if (migration_print(&others, MIGRATE_STOP, "Must be fixed first", &out) > 0) {
-        cli_fail(m->cli, "nothing was changed%.*s", SLICE_ARG(buf_slice(&out)));
-    }
-    migrate_findings_fini(&others);
+    migrate_check_holder(&m->tree, m->state.attempt, &others.findings);
+    migration_need_clear(&others);
+    migrate_findings_fini(&others.findings);
 }
 
 void migration_need_guard(struct migration *m)

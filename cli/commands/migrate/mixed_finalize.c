@@ -45,25 +45,19 @@ static void need_yes(struct cli *cli)
     }
 }
 
-#define UPDATE struct wire_update_features_request_feature_updates
-
-static void raise(UPDATE *update, const char *feature, int16_t level)
-{
-    wire_init(&wire_msg_update_features_request_feature_updates, update);
-    update->feature = slice_str(feature);
-    update->max_version_level = level;
-    update->upgrade_type = FEATURES_UPGRADE;
-}
-
 /* Our encoding needs a level of metadata.version that a cluster of Apache Kafka 3.9 may not have:
  * both are raised, or none. */
 static void raise_encoding(const struct mixed *m)
 {
     struct wire_update_features_request request;
-    UPDATE updates[2];
+    struct wire_update_features_request_feature_updates updates[] = {
+        {.feature = slice_str(METADATA_ENCODING_FEATURE),
+         .max_version_level = METADATA_ENCODING_OURS,
+         .upgrade_type = FEATURES_UPGRADE},
+        {.feature = slice_str(METADATA_VERSION_FEATURE),
+         .max_version_level = METADATA_LEVEL_SECURITY,
+         .upgrade_type = FEATURES_UPGRADE}};
     wire_init(&wire_msg_update_features_request, &request);
-    raise(&updates[0], METADATA_ENCODING_FEATURE, METADATA_ENCODING_OURS);
-    raise(&updates[1], METADATA_VERSION_FEATURE, METADATA_LEVEL_SECURITY);
     request.feature_updates = updates;
     request.feature_updates_count = m->metadata_version < METADATA_LEVEL_SECURITY ? 2 : 1;
     ask_need(m->cli, "features", features_update(m->cli, &request));

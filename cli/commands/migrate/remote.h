@@ -19,6 +19,8 @@ struct remote_security {
     const struct net_security *net;
     struct net_loop *loop;
     struct daemon_secure *secure;
+    const char *listener;
+    struct settings *settings; /* NULL, or those of running_security(), which the fini frees */
 };
 
 /* The settings are borrowed. Errors: CONFIG, with a sentence in `why`; the fini is still due. */

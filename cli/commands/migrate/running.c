@@ -5,7 +5,6 @@
 #include "cli/client/client.h"
 #include "cli/commands/migrate/access.h"
 #include "cli/commands/migrate/handover.h"
-#include "cli/commands/migrate/remote.h"
 #include "daemon/settings/jvm_options.h"
 #include "health/outlook.h"
 #include "store/store.h"
@@ -55,35 +54,6 @@ static enum err describe(struct migration *m, struct migrate_broker *broker, con
     return e;
 }
 
-static enum err connect_and_describe(struct migration *m, struct migrate_broker *broker,
-                                     const char *file, const struct settings *settings,
-                                     const struct migrate_znode *registration)
-{
-    struct cli *cli = m->cli;
-    const char *listener = migrate_inter_broker_listener(settings);
-    struct metadata_address address;
-    struct remote_security security;
-    if (!migrate_registered_address(registration, listener, &cli->arena, &address)) {
-        buf_printf(&cli->why, "it has registered no listener %s", listener);
-        return ERR_NOT_FOUND;
-    }
-    enum err e = remote_security_init(&security, settings, listener, &cli->why);
-    if (e == ERR_NONE) {
-        struct client *other = cli->client;
-        client_open(
-            cli, &(struct client_options){
-                     .servers = client_address(&cli->arena, slice_str(address.host), address.port),
-                     .name = "broker",
-                     .timeout_ms = CALL_MS,
-                     .security = security.net});
-        e = describe(m, broker, file);
-        client_close(cli);
-        cli->client = other;
-    }
-    remote_security_fini(&security);
-    return e;
-}
-
 struct settings *running_credentials(struct migration *m, const struct migrate_broker *broker)
 {
     struct cli *cli = m->cli;
@@ -101,12 +71,49 @@ struct settings *running_credentials(struct migration *m, const struct migrate_b
     return settings;
 }
 
+enum err running_security(struct migration *m, const struct migrate_broker *broker,
+                          struct remote_security *out, struct buf *why)
+{
+    ASSERT(broker->settings != NULL);
+    struct settings *settings = running_credentials(m, broker);
+    enum err e = remote_security_init(out, settings, migrate_inter_broker_listener(settings), why);
+    out->settings = settings;
+    return e;
+}
+
+enum err running_security_here(struct remote *remote, struct remote_security *out, struct buf *why)
+{
+    struct migration *m = remote->m;
+    struct migrate_broker of_craft = {.settings = remote->settings, .id = -1};
+    return running_security(m, m->source_count > 0 ? m->sources[m->source_count - 1] : &of_craft,
+                            out, why);
+}
+
 static enum err ask(struct migration *m, struct migrate_broker *broker, const char *file,
                     const struct migrate_znode *registration)
 {
-    struct settings *settings = running_credentials(m, broker);
-    enum err e = connect_and_describe(m, broker, file, settings, registration);
-    settings_free(settings);
+    struct cli *cli = m->cli;
+    struct metadata_address address;
+    struct remote_security security;
+    enum err e = running_security(m, broker, &security, &cli->why);
+    if (e == ERR_NONE &&
+        !migrate_registered_address(registration, security.listener, &cli->arena, &address)) {
+        buf_printf(&cli->why, "it has registered no listener %s", security.listener);
+        e = ERR_NOT_FOUND;
+    }
+    if (e == ERR_NONE) {
+        struct client *other = cli->client;
+        client_open(
+            cli, &(struct client_options){
+                     .servers = client_address(&cli->arena, slice_str(address.host), address.port),
+                     .name = "broker",
+                     .timeout_ms = CALL_MS,
+                     .security = security.net});
+        e = describe(m, broker, file);
+        client_close(cli);
+        cli->client = other;
+    }
+    remote_security_fini(&security);
     return e;
 }
 

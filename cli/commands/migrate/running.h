@@ -3,7 +3,7 @@
 #ifndef CLI_COMMANDS_MIGRATE_RUNNING_H
 #define CLI_COMMANDS_MIGRATE_RUNNING_H
 
-#include "cli/commands/migrate/migration.h"
+#include "cli/commands/migrate/remote.h"
 
 /* After migration_read(). Changes `broker`. It connects as another broker would. Hidden values may
  * come from craft's settings in `file`, which need not exist. False: the broker was not asked. */
@@ -16,6 +16,14 @@ void running_compare(struct migration *m, const char *file, uint64_t *deleted_by
 
 /* The settings with which that broker connects to the others; settings_free() them. */
 struct settings *running_credentials(struct migration *m, const struct migrate_broker *broker);
+
+/* remote_security_init() with those settings, for the inter-broker listener. */
+enum err running_security(struct migration *m, const struct migrate_broker *broker,
+                          struct remote_security *out, struct buf *why) MUST_USE;
+
+/* The same by the last file of Apache Kafka that the command has, or else by craft's. */
+enum err running_security_here(struct remote *remote, struct remote_security *out,
+                               struct buf *why) MUST_USE;
 
 /* migrate_broker_check() of directories that craft has not used, and that Apache Kafka may run on.
  * Not for a command that holds their locks. */

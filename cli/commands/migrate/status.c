@@ -83,17 +83,14 @@ static bool print_brokers(struct migration *m, struct moved *moved, const char *
         moved_print(moved, out);
     }
     if (local.count > 0) {
-        struct migrate_findings drift = {.items = NULL};
         *next = give_back_ended_step(local.items[0].image, m->state.stage == MIGRATE_FINALIZED);
-        give_back_find_drift(m, local.items[0].image, &drift);
-        (void)migration_print(&drift, MIGRATE_STOP, "Changed in ZooKeeper only", out);
-        if (drift.stops > 0 && m->state.stage == MIGRATE_COPIED && m->guard.retired_count == 0) {
+        if (give_back_print_drift(m, local.items[0].image, out) &&
+            m->state.stage == MIGRATE_COPIED && m->guard.retired_count == 0) {
             *next = GIVE_BACK_DRIFT_STEP;
         }
         if (local.count > local_count && *next != NULL && moved->serving < moved->count) {
             *next = "start the brokers that do not serve";
         }
-        migrate_findings_fini(&drift);
     }
     controllers_fini(&local);
     return lacks_quorum;

@@ -21,33 +21,26 @@ const char *migration_held_records(const struct health_facts *facts, struct aren
     return NULL;
 }
 
-static struct observer_target brokers_of(const struct metadata_image *image, const char *listener,
-                                         struct arena *arena)
+/* Returns whether any broker is unfenced, with that listener or without. */
+static bool find_brokers(const struct metadata_image *image, const char *listener,
+                         struct arena *arena, struct observer_target *out)
 {
     struct metadata_address *servers = NULL;
     size_t count = 0;
+    bool has_unfenced = false;
     struct metadata_iter it = metadata_brokers(image);
     for (const struct metadata_broker *b; (b = metadata_broker_next(&it)) != NULL;) {
         const struct metadata_endpoint *endpoint =
             metadata_endpoint_find(b->endpoints, slice_str(listener));
+        has_unfenced |= !b->fenced;
         if (!b->fenced && endpoint != NULL) {
             servers = GROW(arena, servers, count);
             servers[count++] =
                 (struct metadata_address){arena_str(arena, endpoint->host), endpoint->port};
         }
     }
-    return (struct observer_target){.servers = servers, .count = count};
-}
-
-static bool has_unfenced_broker(const struct metadata_image *image)
-{
-    struct metadata_iter it = metadata_brokers(image);
-    for (const struct metadata_broker *b; (b = metadata_broker_next(&it)) != NULL;) {
-        if (!b->fenced) {
-            return true;
-        }
-    }
-    return false;
+    *out = (struct observer_target){.servers = servers, .count = count};
+    return has_unfenced;
 }
 
 static void observe(struct cli *cli, const struct observer_target *target,
@@ -74,25 +67,22 @@ struct migration_survey migration_survey(struct remote *remote, const struct met
     struct arena *arena = &m->cli->arena;
     struct migration_survey out = {
         .refused.arena = arena, .outlook.arena = arena, .exposed.arena = arena};
-    struct migrate_broker of_craft = {.settings = remote->settings, .id = -1};
-    struct settings *settings =
-        running_credentials(m, m->source_count > 0 ? m->sources[m->source_count - 1] : &of_craft);
-    const char *listener = migrate_inter_broker_listener(settings);
-    struct observer_target target = brokers_of(image, listener, arena);
+    struct observer_target target;
     struct remote_security security;
     struct buf why = {0};
-    if (remote_security_init(&security, settings, listener, &why) != ERR_NONE) {
+    enum err e = running_security_here(remote, &security, &why);
+    bool has_unfenced = find_brokers(image, security.listener, arena, &target);
+    if (e != ERR_NONE) {
         out.failure = arena_str(arena, buf_slice(&why));
     } else if (target.count > 0) {
         target.security = security.net;
         out.exposed.connection = out.outlook.connection =
-            remote_broker_connection(m, settings, target.servers[0], NULL);
+            remote_broker_connection(m, security.settings, target.servers[0], NULL);
         observe(m->cli, &target, &out);
-    } else if (has_unfenced_broker(image)) {
-        out.failure = arena_printf(arena, "no broker has the listener %s", listener);
+    } else if (has_unfenced) {
+        out.failure = arena_printf(arena, "no broker has the listener %s", security.listener);
     }
     buf_fini(&why);
     remote_security_fini(&security);
-    settings_free(settings);
     return out;
 }

@@ -1,9 +1,6 @@
 /* See units.h. The properties are those of systemd.unit(5) and systemd.exec(5). */
 #include "cli/commands/migrate/units.h"
 
-#include <limits.h>
-#include <stdlib.h>
-
 #include "base/text.h"
 #include "metadata/settings/unsupported.h"
 
@@ -118,8 +115,7 @@ static const struct {
 
 static const char *resolve(struct cli *cli, const char *path)
 {
-    char real[PATH_MAX];
-    return realpath(path, real) == NULL ? path : arena_str(&cli->arena, slice_str(real));
+    return arena_str(&cli->arena, migration_path(cli, path));
 }
 
 /* Whether the directory is at or below one of the paths, which are relative to `base`. */

@@ -78,16 +78,12 @@ static struct health_stop survey(struct remote *remote,
 {
     struct migration *m = remote->m;
     struct cli *cli = m->cli;
-    struct migrate_broker of_craft = {.settings = remote->settings, .id = -1};
-    struct settings *settings =
-        running_credentials(m, m->source_count > 0 ? m->sources[m->source_count - 1] : &of_craft);
-    const char *listener = migrate_inter_broker_listener(settings);
     struct migrate_tree tree = {.znodes = {0}};
     struct remote_security security;
     struct health_stop stop;
-    if (remote_security_init(&security, settings, listener, &cli->why) == ERR_NONE &&
+    if (running_security_here(remote, &security, &cli->why) == ERR_NONE &&
         migrate_zookeeper_glance(m->zookeeper, &tree, &cli->why) == ERR_NONE) {
-        struct observer *of_brokers = observe_brokers(cli, &tree, listener, security.net);
+        struct observer *of_brokers = observe_brokers(cli, &tree, security.listener, security.net);
         stop = judge(cli, of_brokers, progress, id);
         observer_close(of_brokers);
     } else {
@@ -95,7 +91,6 @@ static struct health_stop survey(struct remote *remote,
     }
     remote_security_fini(&security);
     migrate_tree_fini(&tree);
-    settings_free(settings);
     return stop;
 }
 

@@ -137,11 +137,9 @@ void rolling_need_records_on_leaders(struct machine *machine, const struct metad
 {
     struct cli *cli = machine->cli;
     struct client *of_quorum = cli->client;
-    struct settings *settings = running_credentials(machine->m, &machine->m->brokers[0]);
-    struct comparison c = {
-        .machine = machine, .image = image, .listener = migrate_inter_broker_listener(settings)};
     struct remote_security security;
-    cli_need(cli, remote_security_init(&security, settings, c.listener, &cli->why));
+    cli_need(cli, running_security(machine->m, &machine->m->brokers[0], &security, &cli->why));
+    struct comparison c = {.machine = machine, .image = image, .listener = security.listener};
     open_brokers(&c, security.net);
     if (cli->client != NULL) {
         for (char *const *dir = machine->dirs; *dir != NULL; dir++) {
@@ -156,7 +154,6 @@ void rolling_need_records_on_leaders(struct machine *machine, const struct metad
     buf_fini(&c.held);
     map_fini(&c.recovery_points);
     remote_security_fini(&security);
-    settings_free(settings);
     if (held != NULL) {
         cli_fail(cli,
                  "these logs have committed records that their leaders lack, and Apache Kafka "
