@@ -61,19 +61,6 @@ static const struct table_column columns[] = {
     {"SOURCE", "source", TABLE_TEXT},       {"READ ONLY", "readOnly", TABLE_BOOL},
     {"MEANING", "description", TABLE_TEXT}, {0}};
 
-/* The source that means: it was set for this resource. */
-static int8_t own_source(const struct configs_resource *resource)
-{
-    switch (resource->type) {
-    case METADATA_CONFIG_TOPIC:
-        return SETTINGS_SOURCE_TOPIC;
-    case METADATA_CONFIG_GROUP:
-        return SETTINGS_SOURCE_GROUP;
-    default:
-        return resource->name.len == 0 ? SETTINGS_SOURCE_CLUSTER : SETTINGS_SOURCE_BROKER;
-    }
-}
-
 static bool names(const struct target *target, struct slice name)
 {
     return strings_contain((const char *const *)target->items, (size_t)target->count, name);
@@ -94,8 +81,9 @@ static void show(struct cli *cli, const struct target *target)
         const struct wire_describe_configs_response_results_configs *c =
             &response->results->configs[i];
         bool is_named = names(target, c->name);
-        bool is_usual = target->count == 0 &&
-                        (cli_has(cli, "all") || c->config_source == own_source(&target->resource));
+        bool is_usual =
+            target->count == 0 &&
+            (cli_has(cli, "all") || c->config_source == configs_own_source(&target->resource));
         found += is_named;
         if (is_named || is_usual) {
             TABLE_ROW(&cli->out, c->name, c->is_sensitive ? SLICE_NULL : c->value,

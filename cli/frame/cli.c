@@ -95,6 +95,13 @@ void cli_fail_why(struct cli *cli)
     cli_fail(cli, "%.*s", SLICE_ARG(buf_slice(&cli->why)));
 }
 
+void cli_must(struct cli *cli, enum err e)
+{
+    if (e != ERR_NONE) {
+        cli_fail_why(cli);
+    }
+}
+
 static noreturn void misuse(struct cli *cli, const char *fmt, va_list args)
 {
     complain(cli, fmt, args);

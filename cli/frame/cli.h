@@ -123,7 +123,10 @@ noreturn void cli_fail(struct cli *cli, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* cli_fail() with the sentence in cli->why. */
 noreturn void cli_fail_why(struct cli *cli);
 
-/* The command line makes no sense: the same with a hint to --help. */
+/* The same if there is an error. */
+void cli_must(struct cli *cli, enum err e);
+
+/* The command line makes no sense: cli_fail() with a hint to --help. */
 noreturn void cli_misuse(struct cli *cli, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
 /* cli_misuse() with the sentence in cli->why. */

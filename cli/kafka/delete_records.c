@@ -10,10 +10,8 @@ static void check(struct cli *cli)
 {
     struct parts *parts = cli->state = ARENA_NEW(&cli->arena, struct parts);
     tool_require(cli, "bootstrap-server,offset-json-file");
-    if (partition_file_load(cli_text(cli, "offset-json-file"), PARTITION_FILE_OFFSET, &cli->arena,
-                            parts, &cli->why) != ERR_NONE) {
-        cli_fail_why(cli);
-    }
+    cli_must(cli, partition_file_load(cli_text(cli, "offset-json-file"), PARTITION_FILE_OFFSET,
+                                      &cli->arena, parts, &cli->why));
     const struct part *twice = parts_twice(parts);
     if (twice != NULL) {
         cli_fail(cli, "Offset json file contains duplicate topic partitions: %s",

@@ -124,10 +124,8 @@ static void read_endpoints(struct cli *cli, const struct settings *settings,
 {
     struct metadata_listener *listeners;
     int count;
-    if (metadata_controller_listeners_read(settings, &cli->arena, &listeners, &count, &cli->why) !=
-        ERR_NONE) {
-        cli_fail_why(cli);
-    }
+    cli_must(cli, metadata_controller_listeners_read(settings, &cli->arena, &listeners, &count,
+                                                     &cli->why));
     out->listeners =
         ARENA_ARRAY(&cli->arena, (size_t)count, struct wire_add_raft_voter_request_listeners);
     for (char **name = settings_list(settings, "controller.listener.names", &cli->arena);

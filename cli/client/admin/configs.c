@@ -32,6 +32,18 @@ const char *configs_source(int8_t source)
     return is_known ? names[source] : "unknown";
 }
 
+int8_t configs_own_source(const struct configs_resource *resource)
+{
+    switch (resource->type) {
+    case METADATA_CONFIG_TOPIC:
+        return SETTINGS_SOURCE_TOPIC;
+    case METADATA_CONFIG_GROUP:
+        return SETTINGS_SOURCE_GROUP;
+    default:
+        return resource->name.len == 0 ? SETTINGS_SOURCE_CLUSTER : SETTINGS_SOURCE_BROKER;
+    }
+}
+
 enum err configs_describe(struct cli *cli, const char *about,
                           const struct configs_question *question,
                           const struct wire_describe_configs_response **out)
@@ -128,14 +140,12 @@ enum err configs_get(struct cli *cli, struct configs_key key, struct slice *out)
     struct configs_resource resource = {key.type, slice_str(key.resource)};
     struct slice name = slice_str(key.name);
     const struct wire_describe_configs_response *response;
-    int source = key.type == METADATA_CONFIG_TOPIC ? SETTINGS_SOURCE_TOPIC
-                 : resource.name.len > 0           ? SETTINGS_SOURCE_BROKER
-                                                   : SETTINGS_SOURCE_CLUSTER;
     *out = slice_str("");
     TRY(configs_describe(cli, key.name, &(struct configs_question){&resource, 1, .only = &name},
                          &response));
     const struct wire_describe_configs_response_results *found = response->results;
-    if (found->configs_count == 1 && found->configs->config_source == source &&
+    if (found->configs_count == 1 &&
+        found->configs->config_source == configs_own_source(&resource) &&
         found->configs->value.len > 0) {
         *out = arena_dup(&cli->arena, found->configs->value);
     }

@@ -29,6 +29,9 @@ enum err configs_describe(struct cli *cli, const char *about,
 /* "topic", "broker", "defaults", …: where a value comes from; the number is Kafka's. */
 const char *configs_source(int8_t source);
 
+/* The source of a value that was set for this resource. */
+int8_t configs_own_source(const struct configs_resource *resource);
+
 struct configs_changes {
     struct configs_resource resource;
     struct wire_incremental_alter_configs_request_resources_configs *items;

@@ -30,8 +30,7 @@ struct entry {
 
 static const char *failure_of(struct cli *cli, enum err e)
 {
-    return client_why(cli)[0] == '\0' ? err_text(e)
-                                      : arena_printf(&cli->arena, "%s", client_why(cli));
+    return arena_printf(&cli->arena, "%s", client_cause(cli, e));
 }
 
 /* ---- members and committed offsets ---- */

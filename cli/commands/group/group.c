@@ -13,9 +13,8 @@ static void list(struct cli *cli)
                   table_cell_filled(group->state), group->protocol_type, group->coordinator);
     }
     if (e != ERR_NONE && list.failed_broker >= 0 && !client_name_silent(cli, "groups")) {
-        const char *why = client_why(cli);
         cli_fail(cli, "the groups of broker %" PRId32 " are missing: %s", list.failed_broker,
-                 why[0] == '\0' ? err_text(e) : why);
+                 client_cause(cli, e));
     }
     ask_need_most(cli, "groups", e);
 }

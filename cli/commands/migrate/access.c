@@ -113,7 +113,5 @@ enum err migration_try_connect(struct migration *m)
 
 void migration_connect(struct migration *m)
 {
-    if (migration_try_connect(m) != ERR_NONE) {
-        cli_fail_why(m->cli);
-    }
+    cli_must(m->cli, migration_try_connect(m));
 }

@@ -213,10 +213,8 @@ bool give_back_print_drift(struct migration *m, const struct metadata_image *quo
     if (m->zookeeper == NULL || m->image == NULL || slice_is_null(m->guard.attempt)) {
         return false;
     }
-    if (migrate_zookeeper_read_notifications(m->zookeeper, &notifications, &m->cli->why) !=
-        ERR_NONE) {
-        cli_fail_why(m->cli);
-    }
+    cli_must(m->cli,
+             migrate_zookeeper_read_notifications(m->zookeeper, &notifications, &m->cli->why));
     migrate_back_settings(&m->tree, m->image, metadata_image_stable(quorum), &back);
     migrate_find_drift(&(struct migrate_drift){&notifications,
                                                migrate_drift_start(&m->tree, quorum), quorum, &back,

@@ -133,9 +133,7 @@ void machine_open(struct migration *m, struct machine *out)
     if (!m->is_rolling || !cli_has(cli, "container")) { /* which has no units, and one user */
         read_options(out);
     }
-    if (handover_lock(cli, out->dirs) != ERR_NONE) {
-        cli_fail_why(cli);
-    }
+    cli_must(cli, handover_lock(cli, out->dirs));
     remote_open(m, remote_config_file(m), &out->remote);
     if (out->remote.voters.len == 0) {
         cli_fail(cli, "%s has no controller.quorum.voters: use `craft migrate plan --write`",

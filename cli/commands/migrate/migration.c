@@ -41,10 +41,7 @@ void migration_begin(struct cli *cli, struct migration *m)
 {
     *m = (struct migration){.cli = cli, .dir = cli_text(cli, "state")};
     m->dir = m->dir == NULL ? STATE_DIR : m->dir;
-    if (migrate_state_read(store_fs_posix(), m->dir, &cli->arena, &m->state, &cli->why) !=
-        ERR_NONE) {
-        cli_fail_why(cli);
-    }
+    cli_must(cli, migrate_state_read(store_fs_posix(), m->dir, &cli->arena, &m->state, &cli->why));
     m->is_joining =
         (m->state.stage == MIGRATE_NOT_BEGUN || m->state.stage == MIGRATE_ROLLED_BACK) &&
         migration_names_zookeeper(cli);
@@ -67,9 +64,7 @@ void migration_enter(struct migration *m, enum migrate_stage stage)
         return;
     }
     mode_t before = umask(PRIVATE_MASK);
-    if (migrate_state_write(store_fs_posix(), m->dir, &m->state, &m->cli->why) != ERR_NONE) {
-        cli_fail_why(m->cli);
-    }
+    cli_must(m->cli, migrate_state_write(store_fs_posix(), m->dir, &m->state, &m->cli->why));
     (void)umask(before);
     (void)chmod(tree_file(m), S_IRUSR | S_IWUSR); /* release cf807b4 left it readable */
 }
@@ -163,10 +158,8 @@ static void read_source(struct migration *m, const char *file, struct migrate_br
                         struct migrate_findings *findings)
 {
     bool is_crafts = migration_says_rolling(m->cli, file);
-    if ((is_crafts ? migrate_broker_read : migrate_broker_read_kafka)(
-            store_fs_posix(), file, out, findings, &m->cli->why) != ERR_NONE) {
-        cli_fail_why(m->cli);
-    }
+    cli_must(m->cli, (is_crafts ? migrate_broker_read : migrate_broker_read_kafka)(
+                         store_fs_posix(), file, out, findings, &m->cli->why));
     for (const char **pair = cli_texts(m->cli, "override"); *pair != NULL; pair++) {
         struct slice name;
         struct slice value;
@@ -236,10 +229,8 @@ void migration_keep_tree(struct migration *m)
     struct buf text = {0};
     migrate_tree_print(&m->tree, &text);
     mode_t before = umask(PRIVATE_MASK);
-    if (migrate_state_keep_tree(store_fs_posix(), m->dir, buf_slice(&text), &m->cli->why) !=
-        ERR_NONE) {
-        cli_fail_why(m->cli);
-    }
+    cli_must(m->cli,
+             migrate_state_keep_tree(store_fs_posix(), m->dir, buf_slice(&text), &m->cli->why));
     (void)umask(before);
     buf_fini(&text);
 }
@@ -299,9 +290,7 @@ void migration_read_guard(struct migration *m)
 {
     migrate_tree_fini(&m->guard_tree);
     m->guard_tree = (struct migrate_tree){.znodes = {0}};
-    if (migrate_zookeeper_glance(m->zookeeper, &m->guard_tree, &m->cli->why) != ERR_NONE) {
-        cli_fail_why(m->cli);
-    }
+    cli_must(m->cli, migrate_zookeeper_glance(m->zookeeper, &m->guard_tree, &m->cli->why));
     m->guard = migrate_guard_read(&m->guard_tree, &m->cli->arena);
     migration_need_guard(m);
 }
@@ -339,9 +328,7 @@ static struct migrate_levels levels(struct migration *m)
 {
     struct migrate_levels levels;
     struct settings *settings = settings_new();
-    if (migrate_levels_read(settings, &levels, &m->cli->why) != ERR_NONE) {
-        cli_fail_why(m->cli);
-    }
+    cli_must(m->cli, migrate_levels_read(settings, &levels, &m->cli->why));
     settings_free(settings);
     return levels;
 }
@@ -387,9 +374,7 @@ enum err migration_try_read(struct migration *m)
 
 void migration_read(struct migration *m)
 {
-    if (migration_try_read(m) != ERR_NONE) {
-        cli_fail_why(m->cli);
-    }
+    cli_must(m->cli, migration_try_read(m));
 }
 
 /* ---- what there is to say ---- */

@@ -157,11 +157,9 @@ static void retire_dirs(struct rollback *r)
     struct slice attempt = r->m.state.attempt;
     for (size_t i = 0; i < r->local.count; i++) {
         node_user_act_in(cli, r->local.items[i].dir);
-        if (migrate_retire(store_fs_posix(), r->local.items[i].dir,
-                           slice_is_null(attempt) ? slice_str("unknown") : attempt,
-                           &cli->why) != ERR_NONE) {
-            cli_fail_why(cli);
-        }
+        cli_must(cli, migrate_retire(store_fs_posix(), r->local.items[i].dir,
+                                     slice_is_null(attempt) ? slice_str("unknown") : attempt,
+                                     &cli->why));
     }
     node_user_act_in(cli, NULL);
 }
@@ -201,10 +199,8 @@ static void run_cancel(struct rollback *r)
         }
     } while (!migration_update_guard(m));
     for (size_t i = 0; i < r->local.count; i++) {
-        if (migrate_reinstate(store_fs_posix(), r->local.items[i].dir, m->state.attempt,
-                              &m->cli->why) != ERR_NONE) {
-            cli_fail_why(m->cli);
-        }
+        cli_must(m->cli, migrate_reinstate(store_fs_posix(), r->local.items[i].dir,
+                                           m->state.attempt, &m->cli->why));
         printf("controller %" PRId32 " can be started\n", r->local.items[i].end.id);
     }
 }
@@ -278,9 +274,7 @@ static void maybe_guard_again(struct rollback *r)
     m->guard = (struct migrate_guard){.attempt = m->state.attempt,
                                       .stage = MIGRATE_COPIED,
                                       .controller_id = r->local.items[0].end.id};
-    if (migrate_guard_put(m->zookeeper, &m->guard, &cli->why) != ERR_NONE) {
-        cli_fail_why(cli);
-    }
+    cli_must(cli, migrate_guard_put(m->zookeeper, &m->guard, &cli->why));
     migration_read_guard(m);
 }
 
@@ -319,9 +313,7 @@ static void remove_guard(struct migration *m)
         e = migrate_cutover_write(m->zookeeper, &cutover, why);
     }
     migrate_cutover_fini(&cutover);
-    if (e != ERR_NONE) {
-        cli_fail_why(m->cli);
-    }
+    cli_must(m->cli, e);
 }
 
 static void give_back(struct rollback *r)

@@ -107,9 +107,7 @@ static void print_set(const char *name, const struct migrate_ids *ids, struct ar
 static void print_cutover(struct migration *m, struct buf *out)
 {
     struct migrate_cutover c = {.agreed.phase = MIGRATE_PHASE_NONE};
-    if (migrate_cutover_read(m->zookeeper, &c, &m->cli->why) != ERR_NONE) {
-        cli_fail_why(m->cli);
-    }
+    cli_must(m->cli, migrate_cutover_read(m->zookeeper, &c, &m->cli->why));
     if (c.agreed.phase != MIGRATE_PHASE_NONE) {
         buf_printf(out, "Cutover: %s%s%.*s\n", migrate_phase_name(c.agreed.phase),
                    c.reason.len > 0 ? "; it last failed because " : "",

@@ -112,9 +112,7 @@ static void make_plan(struct cli *cli)
     check_ids(cli, "drain", false);
     choose_brokers(cli, &plan);
     choose_partitions(cli, &plan);
-    if (move_plan_make(&plan, &cli->arena, &cli->why) != ERR_NONE) {
-        cli_fail_why(cli);
-    }
+    cli_must(cli, move_plan_make(&plan, &cli->arena, &cli->why));
     if (cli->format == TABLE_JSON) {
         print_file(cli, &plan);
         return;

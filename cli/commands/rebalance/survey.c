@@ -296,9 +296,7 @@ void survey_plan(struct cli *cli, struct survey *survey)
         }
         e = move_plan_make(plan, &cli->arena, &cli->why);
     }
-    if (e != ERR_NONE) {
-        cli_fail_why(cli);
-    }
+    cli_must(cli, e);
 }
 
 bool survey_needs_election(const struct survey *survey, int32_t partition)

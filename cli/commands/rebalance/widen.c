@@ -78,9 +78,7 @@ struct widening widen_plan(struct cli *cli, const struct map *topics)
     for (int32_t i = 0; i < open; i++) {
         survey.spaces[i].spare_bytes = survey.spaces[i].excess_bytes = 0;
     }
-    if (move_plan_make(plan, &cli->arena, &cli->why) != ERR_NONE) {
-        cli_fail_why(cli);
-    }
+    cli_must(cli, move_plan_make(plan, &cli->arena, &cli->why));
     for (int32_t i = 0; i < plan->partition_count; i++) {
         const struct move_partition *part = &plan->partitions[i];
         if (part->is_fixed) {

@@ -80,9 +80,7 @@ void secure_read_authority(struct secure_dir *dir)
     struct slice key = secure_read_key(dir, &previous);
     struct buf *why = &dir->cli->why;
     buf_printf(why, "%s: ", path);
-    if (tls_authority_read(certificate, key, &dir->authority, why) != ERR_NONE) {
-        cli_fail_why(dir->cli);
-    }
+    cli_must(dir->cli, tls_authority_read(certificate, key, &dir->authority, why));
     buf_reset(why);
     buf_printf(why, "%s: ", secure_path(dir, "ca", ".key"));
     if (previous.len > 0 && tls_authority_set_previous(dir->authority, previous, why) != ERR_NONE) {

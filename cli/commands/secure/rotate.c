@@ -55,10 +55,9 @@ static void finish(struct secure_dir *dir, struct slice own_key)
     }
     struct buf trusted = {0};
     struct buf key = {0};
-    if (tls_put_without_previous(dir->authority, secure_read(dir, secure_path(dir, "ca", ".pem")),
-                                 &trusted, &cli->why) != ERR_NONE) {
-        cli_fail_why(cli);
-    }
+    cli_must(cli, tls_put_without_previous(dir->authority,
+                                           secure_read(dir, secure_path(dir, "ca", ".pem")),
+                                           &trusted, &cli->why));
     buf_put_slice(&key, own_key);
     replace(dir, ".pem", &trusted, "without the previous CA: copy it to all nodes and clients");
     replace(dir, ".key", &key, "the same key");

@@ -111,8 +111,7 @@ static void ask_details(struct cli *cli, struct description *all)
     }
     enum err e = topics_read_pages(cli, names, count, &all->details);
     if (e != ERR_NONE && e != ERR_UNSUPPORTED_VERSION) {
-        cli_say(cli, "eligible leader replicas are not shown: %s",
-                client_why(cli)[0] == '\0' ? err_text(e) : client_why(cli));
+        cli_say(cli, "eligible leader replicas are not shown: %s", client_cause(cli, e));
     }
 }
 

@@ -25,9 +25,7 @@ static void need_nothing_left_in_zookeeper(struct remote *remote,
                  "--discard-zookeeper-changes",
                  SLICE_ARG(problem));
     }
-    if (remote_fetch(remote, &quorum) != ERR_NONE) {
-        cli_fail_why(cli);
-    }
+    cli_must(cli, remote_fetch(remote, &quorum));
     give_back_need_no_drift(remote->m, quorum.image);
     metadata_image_unref(quorum.image);
 }
@@ -109,9 +107,7 @@ static void run_abandon(struct cli *cli)
     remote_check_zookeeper(m);
     if (migration_rolling_has_begun(m)) {
         need_kafka_everywhere(m);
-        if (migrate_zookeeper_write(m->zookeeper, &removal, 1, &cli->why) != ERR_NONE) {
-            cli_fail_why(cli);
-        }
+        cli_must(cli, migrate_zookeeper_write(m->zookeeper, &removal, 1, &cli->why));
     }
     puts("No controllers follow this ZooKeeper any more. Stop them, and empty their directories.");
     migration_end(m);

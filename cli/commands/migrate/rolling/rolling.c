@@ -89,8 +89,6 @@ const struct wire_migrate_response *rolling_need(struct remote *remote,
                                                  enum daemon_migrate_action action)
 {
     const struct wire_migrate_response *response;
-    if (rolling_order(remote, action, &response) != ERR_NONE) {
-        cli_fail_why(remote->m->cli);
-    }
+    cli_must(remote->m->cli, rolling_order(remote, action, &response));
     return response;
 }
