@@ -33,13 +33,17 @@ static bool is_named(struct slice key, const char *name)
                                            : slice_eq_str(key, name);
 }
 
-static void find(const struct reading_file *r, enum migrate_severity severity, struct slice key,
-                 const char *what)
+struct slice migrate_broker_about(const struct migrate_broker *broker, const char *name,
+                                  struct migrate_findings *findings)
 {
-    struct arena arena = {0};
-    const char *about = arena_printf(&arena, "%s: %.*s", r->broker->file, SLICE_ARG(key));
-    migrate_find(r->findings, severity, slice_str(about), "%s", what);
-    arena_fini(&arena);
+    ASSERT(broker->file != NULL);
+    return slice_str(arena_printf(&findings->arena, "%s: %s", broker->file, name));
+}
+
+static void find_change(const struct reading_file *r, const char *name, const char *what)
+{
+    migrate_find(r->findings, MIGRATE_CHANGE, migrate_broker_about(r->broker, name, r->findings),
+                 "%s", what);
 }
 
 bool migrate_setting_has_ended(const char *name)
@@ -72,9 +76,9 @@ static void add_line(const struct reading_file *r, const struct settings_line *l
     added->line = line->line;
     if (slice_eq_str(key, "authorizer.class.name") && migrate_is_kafka_authorizer(added->value) &&
         strcmp(added->value, MIGRATE_STANDARD_AUTHORIZER) != 0) {
-        find(r, MIGRATE_CHANGE, key,
-             "set it to " MIGRATE_STANDARD_AUTHORIZER
-             ", on all brokers and controllers; the ACLs are migrated");
+        find_change(r, line->name,
+                    "set it to " MIGRATE_STANDARD_AUTHORIZER
+                    ", on all brokers and controllers; the ACLs are migrated");
     }
 }
 
@@ -101,8 +105,7 @@ static enum err apply_lines(const struct reading_file *r, struct buf *why)
     for (size_t i = 0; i < lines.count; i++) {
         struct buf problem = {0};
         if (settings_set_line(broker->settings, &lines.items[i], &problem) != ERR_NONE) {
-            find(r, MIGRATE_CHANGE, slice_str(lines.items[i].name),
-                 arena_str(&broker->arena, buf_slice(&problem)));
+            find_change(r, lines.items[i].name, arena_str(&broker->arena, buf_slice(&problem)));
         }
         buf_fini(&problem);
     }
@@ -146,21 +149,19 @@ static void find_missing(const struct reading_file *r)
 {
     const struct settings *settings = r->broker->settings;
     if (settings_int(settings, "node.id") < 0) {
-        struct arena arena = {0};
-        find(r, MIGRATE_CHANGE, slice_str("node.id"),
-             r->broker->id < 0
-                 ? "is not set, and no log directory says it"
-                 : arena_printf(&arena, "is not set: add node.id=%" PRId32, r->broker->id));
-        arena_fini(&arena);
+        find_change(r, "node.id",
+                    r->broker->id < 0
+                        ? "is not set, and no log directory says it"
+                        : arena_printf(&r->broker->arena, "is not set: add node.id=%" PRId32,
+                                       r->broker->id));
     }
     if (!settings_is_set(settings, "controller.quorum.bootstrap.servers") &&
         !settings_is_set(settings, "controller.quorum.voters")) {
-        find(r, MIGRATE_CHANGE, slice_str("controller.quorum.bootstrap.servers"),
-             "add it, with the addresses of the controllers");
+        find_change(r, "controller.quorum.bootstrap.servers",
+                    "add it, with the addresses of the controllers");
     }
     if (!settings_is_set(settings, "controller.listener.names")) {
-        find(r, MIGRATE_CHANGE, slice_str("controller.listener.names"),
-             "add it, as the controllers have it");
+        find_change(r, "controller.listener.names", "add it, as the controllers have it");
     }
 }
 

@@ -46,6 +46,10 @@ void migrate_broker_set(struct migrate_broker *broker, const char *name, const c
 /* Sets `log_dirs` and `id` from the settings. */
 void migrate_broker_locate(const struct store_fs *fs, struct migrate_broker *broker);
 
+/* Returns "FILE: NAME", which a finding about that setting is about. */
+struct slice migrate_broker_about(const struct migrate_broker *broker, const char *name,
+                                  struct migrate_findings *findings);
+
 /* The name of the listener at which brokers with these settings connect to each other. */
 const char *migrate_inter_broker_listener(const struct settings *settings);
 

@@ -86,8 +86,7 @@ struct migrate_guard migrate_guard_read(const struct migrate_tree *tree, struct 
     if (slice_is_null(guard.attempt)) {
         return guard;
     }
-    struct slice data = migrate_tree_at(tree, CONTROLLER)->data;
-    json_t *root = json_loadb((const char *)data.data, data.len, 0, NULL);
+    json_t *root = doc_parse(migrate_tree_at(tree, CONTROLLER));
     const char *since = text_of(root, "timestamp");
     guard.stage = read_stage(text_of(root, "craftStage"));
     guard.controller_id = (int32_t)json_integer_value(json_object_get(root, "brokerid"));

@@ -72,7 +72,7 @@ void migrate_online_cluster(const struct migrate_tree *tree, const struct metada
 bool migrate_online_address(const struct migrate_znode *znode, struct arena *arena,
                             struct metadata_address *out)
 {
-    json_t *root = json_loadb((const char *)znode->data.data, znode->data.len, 0, NULL);
+    json_t *root = doc_parse(znode);
     const json_t *host = json_object_get(root, "host");
     json_int_t port = json_integer_value(json_object_get(root, "port"));
     bool is_there = json_string_length(host) > 0 && port > 0 && port <= UINT16_MAX;
@@ -114,27 +114,12 @@ static const struct line lines[] = {
 static void find(const struct migrate_broker *broker, enum migrate_severity severity,
                  const char *name, const char *text, struct migrate_findings *findings)
 {
-    struct arena arena = {0};
-    const char *about = arena_printf(&arena, "%s: %s", broker->file, name);
-    migrate_find(findings, severity, slice_str(about), "%s", text);
-    arena_fini(&arena);
+    migrate_find(findings, severity, migrate_broker_about(broker, name, findings), "%s", text);
 }
 
 static bool is_bridge(const char *version)
 {
     return version == NULL || version[0] == '\0' || strncmp(version, BRIDGE, strlen(BRIDGE)) == 0;
-}
-
-static void find_id(const struct migrate_broker *broker, struct migrate_findings *findings)
-{
-    struct arena arena = {0};
-    if (settings_int(broker->settings, "broker.id") < 0) { /* generated ids do not migrate */
-        find(broker, MIGRATE_CHANGE, "broker.id",
-             arena_printf(&arena, "add broker.id=%" PRId32 ", which its directories have",
-                          broker->id),
-             findings);
-    }
-    arena_fini(&arena);
 }
 
 void migrate_online_broker(const struct migrate_broker *broker, struct migrate_findings *findings)
@@ -146,7 +131,10 @@ void migrate_online_broker(const struct migrate_broker *broker, struct migrate_f
              " and start them once more",
              findings);
     }
-    find_id(broker, findings);
+    if (settings_int(settings, "broker.id") < 0) { /* generated ids do not migrate */
+        migrate_find(findings, MIGRATE_CHANGE, migrate_broker_about(broker, "broker.id", findings),
+                     "add broker.id=%" PRId32 ", which its directories have", broker->id);
+    }
     for (size_t i = 0; i < ARRAY_LEN(lines); i++) {
         const char *value = settings_str(settings, lines[i].name);
         if (!settings_is_set(settings, lines[i].name) ||

@@ -1,10 +1,9 @@
 /* See retention.h. */
 #include "migrate/retention.h"
 
-#include <jansson.h>
-
 #include "base/text.h"
 #include "metadata/settings/rows.h"
+#include "migrate/tree/doc.h"
 #include "store/store.h"
 
 enum {
@@ -58,8 +57,7 @@ static struct limits limits_of_kafka(struct partition *p, const char *topic)
 {
     const struct migrate_znode *znode =
         migrate_tree_at(p->r->tree, arena_printf(&p->arena, "/config/topics/%s", topic));
-    json_t *root =
-        znode == NULL ? NULL : json_loadb((const char *)znode->data.data, znode->data.len, 0, NULL);
+    json_t *root = doc_parse(znode);
     struct limits limits =
         limits_of(p, p->r->broker->settings, topic, json_object_get(root, "config"));
     json_decref(root);

@@ -2,7 +2,6 @@
 #include "migrate/running.h"
 
 #include <fnmatch.h>
-#include <jansson.h>
 
 #include "base/system.h"
 #include "base/text.h"
@@ -10,18 +9,14 @@
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
 #include "migrate/convert.h"
+#include "migrate/tree/doc.h"
 #include "migrate/tree/image.h"
 #include "migrate/tree/support.h"
-
-static json_t *parse(const struct migrate_znode *znode)
-{
-    return json_loadb((const char *)znode->data.data, znode->data.len, 0, NULL);
-}
 
 bool migrate_registered_address(const struct migrate_znode *registration, const char *listener,
                                 struct arena *arena, struct metadata_address *out)
 {
-    json_t *root = parse(registration);
+    json_t *root = doc_parse(registration);
     const json_t *endpoints = json_object_get(root, "endpoints");
     const char *prefix = arena_printf(arena, "%s://", listener);
     bool is_found = false;
@@ -38,12 +33,6 @@ bool migrate_registered_address(const struct migrate_znode *registration, const 
 static const struct setting *row_of(const char *name)
 {
     return settings_find_prefixed(SETTINGS_SERVER, slice_str(name));
-}
-
-static struct slice about(const struct migrate_broker *broker, const char *name,
-                          struct migrate_findings *findings)
-{
-    return slice_str(arena_printf(&findings->arena, "%s: %s", broker->file, name));
 }
 
 static const char *shown(const char *value)
@@ -83,11 +72,12 @@ static void adopt_hidden(struct migrate_broker *broker, const char *name, const 
         return;
     }
     if (row == NULL) {
-        (void)migrate_find_unknown_access(findings, about(broker, name, findings), name, ignored);
+        (void)migrate_find_unknown_access(findings, migrate_broker_about(broker, name, findings),
+                                          name, ignored);
     } else if (of_craft != NULL) {
         migrate_broker_set(broker, name, of_craft, findings);
     } else {
-        migrate_find(findings, MIGRATE_STOP, about(broker, name, findings),
+        migrate_find(findings, MIGRATE_STOP, migrate_broker_about(broker, name, findings),
                      "the running broker has it, but does not show its value. Add it to this file "
                      "or to craft's, and run `craft migrate plan --write` again");
     }
@@ -109,12 +99,12 @@ static void adopt(struct migrate_broker *broker,
         return;
     }
     if (strcmp(name, "log.dirs") == 0 || strcmp(name, "log.dir") == 0) {
-        migrate_find(findings, MIGRATE_STOP, about(broker, name, findings),
+        migrate_find(findings, MIGRATE_STOP, migrate_broker_about(broker, name, findings),
                      "the running broker has %s. Give that with --override, to each command",
                      shown(value));
         return;
     }
-    migrate_find(findings, MIGRATE_CHANGE, about(broker, name, findings),
+    migrate_find(findings, MIGRATE_CHANGE, migrate_broker_about(broker, name, findings),
                  "the running broker has %s, unlike the file, and craft must have the same",
                  shown(value));
     migrate_broker_set(broker, name, value, findings);
@@ -135,7 +125,7 @@ static void drop_unknown_addresses(struct migrate_broker *broker,
         }
         if (!is_known && settings_lines_get(&broker->lines, names[i]) != NULL) {
             migrate_broker_set(broker, names[i], NULL, findings);
-            migrate_find(findings, MIGRATE_NOTE, about(broker, names[i], findings),
+            migrate_find(findings, MIGRATE_NOTE, migrate_broker_about(broker, names[i], findings),
                          "the running broker ignores it, and so does craft");
         }
     }
@@ -264,7 +254,7 @@ void migrate_adopt_endpoints(struct migrate_broker *broker,
     static const char name[] = "advertised.listeners";
     struct settings *settings = with_listeners(broker, image);
     if (advertises_elsewhere(settings, registration, &broker->arena)) {
-        json_t *root = parse(registration);
+        json_t *root = doc_parse(registration);
         const json_t *endpoints = json_object_get(root, "endpoints");
         const char *all = "";
         for (size_t i = 0; i < json_array_size(endpoints); i++) {
@@ -275,7 +265,7 @@ void migrate_adopt_endpoints(struct migrate_broker *broker,
         }
         json_decref(root);
         migrate_broker_set(broker, name, all, findings);
-        migrate_find(findings, MIGRATE_CHANGE, about(broker, name, findings),
+        migrate_find(findings, MIGRATE_CHANGE, migrate_broker_about(broker, name, findings),
                      "the running broker has registered %s, and craft must advertise the same",
                      all);
     }
@@ -306,7 +296,7 @@ void migrate_adopt_passwords(struct migrate_broker *broker, const struct metadat
         const char *name = arena_str(arena, own->entries[i].name);
         if (is_of_security(row_of(name))) {
             migrate_broker_set(broker, name, arena_str(arena, own->entries[i].value), findings);
-            migrate_find(findings, MIGRATE_CHANGE, about(broker, name, findings),
+            migrate_find(findings, MIGRATE_CHANGE, migrate_broker_about(broker, name, findings),
                          "craft needs it to start, so its file must have the value from ZooKeeper");
         }
     }
@@ -362,7 +352,7 @@ void migrate_compare_settings(const struct settings_lines *expected,
             !settings_is_ignored(ignored, slice_str(name)) &&
             !may_differ(of_craft, name, &findings->arena)) {
             migrate_find(
-                findings, MIGRATE_STOP, about(of_craft, name, findings),
+                findings, MIGRATE_STOP, migrate_broker_about(of_craft, name, findings),
                 "craft would have %s, but Apache Kafka's settings call for %s. If Apache Kafka is "
                 "down, repeat its --override here. Otherwise run `craft migrate plan --write` "
                 "again and restart the controllers. If it is intended, say --ignore %s",

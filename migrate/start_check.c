@@ -1,6 +1,7 @@
 /* See start_check.h. */
 #include "migrate/start_check.h"
 
+#include "base/search.h"
 #include "daemon/front/groups_file.h"
 #include "daemon/login/logins.h"
 #include "daemon/settings/providers.h"
@@ -221,10 +222,7 @@ static enum err check_metadata_dir(struct checking *c)
 
 static enum err check_limits(struct checking *c, int listener_count)
 {
-    int dir_count = 0;
-    for (char **dir = settings_list(c->settings, "log.dirs", &c->arena); *dir != NULL; dir++) {
-        dir_count++;
-    }
+    size_t dir_count = strings_count(settings_list(c->settings, "log.dirs", &c->arena));
     if (dir_count > MIGRATE_DIRS_MAX || listener_count > MIGRATE_LISTENERS_MAX) {
         buf_printf(&c->why, "a broker can have at most %d log directories and %d listeners",
                    MIGRATE_DIRS_MAX, MIGRATE_LISTENERS_MAX);

@@ -2,10 +2,10 @@
 #include "migrate/tree/support.h"
 
 #include <ctype.h>
-#include <jansson.h>
 
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
+#include "migrate/tree/doc.h"
 #include "migrate/tree/reading.h"
 
 enum { NAMES_SHOWN = 10 };
@@ -160,13 +160,6 @@ void migrate_check_vendor(enum wire_vendor vendor, struct slice about, const cha
 
 /* ---- walking ---- */
 
-static json_t *parse(const struct migrate_znode *znode)
-{
-    return znode->data.len == 0
-               ? NULL
-               : json_loadb((const char *)znode->data.data, znode->data.len, 0, NULL);
-}
-
 static const struct migrate_znode *first_below(const struct survey *s, const char *path)
 {
     return migrate_first(migrate_tree_at(s->tree, path));
@@ -182,7 +175,7 @@ static bool comes_along(const struct survey *s, struct slice topic)
 static void visit_znode(struct survey *s, struct dynamic_setting setting,
                         void (*visit)(struct survey *s, const struct dynamic_setting *setting))
 {
-    json_t *root = parse(setting.znode);
+    json_t *root = doc_parse(setting.znode);
     json_t *config = json_object_get(root, "config");
     for (void *at = json_object_iter(config); at != NULL; at = json_object_iter_next(config, at)) {
         setting.name = json_object_iter_key(at);
@@ -317,7 +310,7 @@ static void check_setting(struct survey *s, const struct dynamic_setting *settin
 
 static bool has_observers(const struct migrate_znode *topic)
 {
-    json_t *root = parse(topic);
+    json_t *root = doc_parse(topic);
     json_t *observers = json_object_get(root, "observers");
     bool is_found = false;
     for (void *at = json_object_iter(observers); at != NULL;

@@ -1,6 +1,8 @@
 /* Znodes by path. */
 #include "migrate/tree/tree.h"
 
+#include <stdio.h>
+
 enum { PATH_BYTES_MAX = 1024 };
 
 void migrate_tree_fini(struct migrate_tree *tree)
@@ -41,6 +43,13 @@ struct migrate_znode *migrate_tree_put(struct migrate_tree *tree, struct slice p
 const struct migrate_znode *migrate_tree_at(const struct migrate_tree *tree, const char *path)
 {
     return map_get(&tree->znodes, slice_str(path));
+}
+
+const struct migrate_znode *migrate_tree_broker(const struct migrate_tree *tree, int32_t id)
+{
+    char path[sizeof "/brokers/ids/-2147483648"];
+    (void)snprintf(path, sizeof path, "/brokers/ids/%" PRId32, id);
+    return migrate_tree_at(tree, path);
 }
 
 const struct migrate_znode *migrate_tree_child(const struct migrate_tree *tree,

@@ -38,6 +38,9 @@ struct migrate_znode *migrate_tree_put(struct migrate_tree *tree, struct slice p
 /* The znode, or NULL. */
 const struct migrate_znode *migrate_tree_at(const struct migrate_tree *tree, const char *path);
 
+/* The registration of a broker that runs with this ZooKeeper, or NULL. */
+const struct migrate_znode *migrate_tree_broker(const struct migrate_tree *tree, int32_t id);
+
 /* That child, or NULL; `parent` may be NULL, too. */
 const struct migrate_znode *migrate_tree_child(const struct migrate_tree *tree,
                                                const struct migrate_znode *parent,

@@ -347,8 +347,7 @@ static bool is_registered(struct machine *machine)
 {
     struct migrate_tree tree = {.znodes = {0}};
     machine_glance(machine, &tree);
-    const char *path = arena_printf(&tree.arena, "/brokers/ids/%" PRId32, machine->id);
-    bool is_found = migrate_tree_at(&tree, path) != NULL;
+    bool is_found = migrate_tree_broker(&tree, machine->id) != NULL;
     migrate_tree_fini(&tree);
     return is_found;
 }

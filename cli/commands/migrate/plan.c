@@ -191,11 +191,10 @@ static const char *const *find_connection(struct migration *m)
         return NULL;
     }
     const struct settings *settings = m->sources[m->source_count - 1]->settings;
-    const char *path = arena_printf(arena, "/brokers/ids/%" PRId32, running.ids[0]);
     const char *dir = cli_text(m->cli, "write");
     const char *written = dir == NULL ? NULL : remote_broker_file(m, dir, m->brokers[0].id);
     struct metadata_address address;
-    return migrate_registered_address(migrate_tree_at(&m->tree, path),
+    return migrate_registered_address(migrate_tree_broker(&m->tree, running.ids[0]),
                                       migrate_inter_broker_listener(settings), arena, &address)
                ? remote_broker_connection(m, settings, address, written)
                : NULL;

@@ -125,8 +125,7 @@ bool running_adopt(struct migration *m, struct migrate_broker *broker, const cha
     enum err e = m->zookeeper != NULL && handover_holder(broker->log_dirs) == HANDOVER_KAFKA
                      ? migrate_zookeeper_glance(m->zookeeper, &now, &cli->why)
                      : ERR_NONE;
-    const struct migrate_znode *registration =
-        migrate_tree_at(&now, arena_printf(&cli->arena, "/brokers/ids/%" PRId32, broker->id));
+    const struct migrate_znode *registration = migrate_tree_broker(&now, broker->id);
     bool is_running = registration != NULL;
     e = e == ERR_NONE && is_running ? ask(m, broker, file, registration) : e;
     if (e != ERR_NONE) {

@@ -93,9 +93,9 @@ static void probe_brokers(struct probing *p, const struct metadata_image *image)
 {
     struct metadata_iter it = metadata_brokers(image);
     for (const struct metadata_broker *broker; (broker = metadata_broker_next(&it)) != NULL;) {
-        const char *path = arena_printf(&p->m->cli->arena, "/brokers/ids/%" PRId32, broker->id);
         for (size_t i = 0;
-             i < broker->endpoints.count && migrate_tree_at(&p->m->tree, path) == NULL; i++) {
+             i < broker->endpoints.count && migrate_tree_broker(&p->m->tree, broker->id) == NULL;
+             i++) {
             probe(p, "broker", broker->id, broker->endpoints.items[i].host,
                   broker->endpoints.items[i].port);
         }

@@ -89,8 +89,7 @@ static void need_kafka_everywhere(struct migration *m)
     moved_take(m, m->image, &all);
     for (size_t i = 0; i < all.count; i++) {
         int32_t id = all.brokers[i].id;
-        if (migrate_tree_at(&m->tree, arena_printf(&cli->arena, "/brokers/ids/%" PRId32, id)) ==
-            NULL) {
+        if (migrate_tree_broker(&m->tree, id) == NULL) {
             cli_say(cli,
                     "broker %" PRId32
                     " is down. If it was replaced, run `craft migrate revert` there",
