@@ -98,7 +98,12 @@ struct slice settings_trim(struct slice text);
 bool settings_next_item(struct slice *rest, struct slice *item);
 
 /* Whether the comma-separated list has the item, in any case. */
-bool settings_list_has(struct slice list, const char *item);
+bool settings_list_has_item(struct slice list, struct slice item);
+
+static inline bool settings_list_has(struct slice list, const char *word)
+{
+    return settings_list_has_item(list, slice_str(word));
+}
 
 /* Like settings_find(). A server's setting may have `listener.name.<listener>.` in front, and a
  * SASL mechanism behind that; `config.providers.<alias>.…` has the row of config.providers. */

@@ -108,17 +108,6 @@ const struct settings_unsupported *settings_unsupported_next(size_t *at)
     return *at < ARRAY_LEN(rows) ? &rows[(*at)++] : NULL;
 }
 
-static bool list_has(const char *list, struct slice wanted)
-{
-    struct slice item;
-    for (struct slice rest = slice_str(list); settings_next_item(&rest, &item);) {
-        if (text_eq_any_case(item, wanted)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool is_accepted(const struct settings_unsupported *row, const char *usual,
                         struct slice value)
 {
@@ -129,7 +118,8 @@ static bool is_accepted(const struct settings_unsupported *row, const char *usua
     }
     struct slice item;
     while (settings_next_item(&value, &item)) {
-        if (!list_has(usual, item) && !list_has(row->accepted, item)) {
+        if (!settings_list_has_item(slice_str(usual), item) &&
+            !settings_list_has_item(slice_str(row->accepted), item)) {
             return false;
         }
     }
@@ -164,7 +154,8 @@ const char *settings_unsupported_reason(enum settings_scope scope, struct slice 
 bool settings_is_ignored(const char *ignored, struct slice name)
 {
     const struct setting *row = settings_find_prefixed(SETTINGS_SERVER, name);
-    return list_has(ignored, name) || (row != NULL && list_has(ignored, slice_str(row->name)));
+    return settings_list_has_item(slice_str(ignored), name) ||
+           (row != NULL && settings_list_has(slice_str(ignored), row->name));
 }
 
 void settings_put_unsupported(struct slice name, const char *reason, struct buf *out)
