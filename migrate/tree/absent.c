@@ -82,15 +82,14 @@ void migrate_find_absent(const struct migrate_tree *tree, const struct metadata_
                          struct migrate_findings *findings)
 {
     struct search s = {.severity = severity, .connection = connection, .findings = findings};
-    struct migrate_brokers running = migrate_running(tree, &s.arena);
     const struct metadata_topic *topic;
-    s.running = (struct metadata_ids){running.ids, running.count};
+    s.running = migrate_running(tree, &s.arena);
     struct metadata_iter it = metadata_topics(image);
-    while (running.count > 0 && (topic = metadata_topic_next(&it)) != NULL) {
+    while (s.running.count > 0 && (topic = metadata_topic_next(&it)) != NULL) {
         find_offline(&s, topic);
     }
     it = metadata_topics(image);
-    while (running.count > 0 && (topic = metadata_topic_next(&it)) != NULL) {
+    while (s.running.count > 0 && (topic = metadata_topic_next(&it)) != NULL) {
         for (int32_t i = 0; i < topic->partition_count; i++) {
             find_brokers(&s, metadata_replicas(metadata_partition(topic, i)));
         }

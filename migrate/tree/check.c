@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/grow.h"
 #include "migrate/tree/doc.h"
 
 struct slice migrate_guard(const struct migrate_tree *tree, struct arena *arena)
@@ -14,19 +15,16 @@ struct slice migrate_guard(const struct migrate_tree *tree, struct arena *arena)
     return text;
 }
 
-struct migrate_brokers migrate_running(const struct migrate_tree *tree, struct arena *arena)
+struct metadata_ids migrate_running(const struct migrate_tree *tree, struct arena *arena)
 {
-    const struct migrate_znode *first = migrate_first(migrate_tree_at(tree, "/brokers/ids"));
-    struct migrate_brokers brokers = {NULL, 0};
+    const struct migrate_znode *z = migrate_first(migrate_tree_at(tree, "/brokers/ids"));
+    int32_t *ids = NULL;
     size_t count = 0;
-    for (const struct migrate_znode *z = first; z != NULL; z = z->next) {
-        count++;
+    for (; z != NULL; z = z->next) {
+        ids = GROW(arena, ids, count);
+        ids[count++] = (int32_t)strtol(arena_str(arena, z->name), NULL, 10);
     }
-    brokers.ids = ARENA_ARRAY(arena, count + 1, int32_t);
-    for (const struct migrate_znode *z = first; z != NULL; z = z->next) {
-        brokers.ids[brokers.count++] = (int32_t)strtol(arena_str(arena, z->name), NULL, 10);
-    }
-    return brokers;
+    return (struct metadata_ids){ids, count};
 }
 
 bool migrate_has_same_controller_epoch(const struct migrate_tree *a, const struct migrate_tree *b)

@@ -2,6 +2,7 @@
 #ifndef MIGRATE_TREE_CHECK_H
 #define MIGRATE_TREE_CHECK_H
 
+#include "metadata/image/image.h"
 #include "migrate/tree/findings.h"
 #include "migrate/tree/tree.h"
 
@@ -13,11 +14,7 @@
 struct slice migrate_guard(const struct migrate_tree *tree, struct arena *arena);
 
 /* Ids of the brokers that run with this ZooKeeper. */
-struct migrate_brokers {
-    int32_t *ids;
-    size_t count;
-};
-struct migrate_brokers migrate_running(const struct migrate_tree *tree, struct arena *arena);
+struct metadata_ids migrate_running(const struct migrate_tree *tree, struct arena *arena);
 
 /* False: Apache Kafka has elected a controller between the two readings. */
 bool migrate_has_same_controller_epoch(const struct migrate_tree *a, const struct migrate_tree *b);

@@ -8,10 +8,10 @@
 
 static struct migrate_ids running_brokers(struct migration *m)
 {
-    struct migrate_brokers running = migrate_running(&m->tree, &m->cli->arena);
+    struct metadata_ids running = migrate_running(&m->tree, &m->cli->arena);
     struct migrate_ids ids = {NULL, 0};
     for (size_t i = 0; i < running.count; i++) {
-        migrate_ids_add(&ids, running.ids[i], &m->cli->arena);
+        migrate_ids_add(&ids, running.items[i], &m->cli->arena);
     }
     return ids;
 }

@@ -41,12 +41,12 @@ static void ask_release(struct migration *m, int32_t id)
 static void ask_releases(struct migration *m)
 {
     struct cli *cli = m->cli;
-    struct migrate_brokers running = migrate_running(&m->tree, &cli->arena);
+    struct metadata_ids running = migrate_running(&m->tree, &cli->arena);
     const struct migrate_znode *znode = migrate_first(migrate_tree_at(&m->tree, "/brokers/ids"));
     for (size_t i = 0; i < running.count; i++, znode = znode->next) {
         struct metadata_address address;
         if (!migrate_online_address(znode, &cli->arena, &address)) {
-            note_silent(m, running.ids[i], "it has no listener without TLS and SASL");
+            note_silent(m, running.items[i], "it has no listener without TLS and SASL");
             continue;
         }
         if (cli->client == NULL) {
@@ -56,8 +56,8 @@ static void ask_releases(struct migration *m)
                                                            address.port),
                                  .timeout_ms = 1000 * cli_number(cli, "timeout", TIMEOUT_S)});
         }
-        client_set_node(cli, running.ids[i], slice_str(address.host), address.port);
-        ask_release(m, running.ids[i]);
+        client_set_node(cli, running.items[i], slice_str(address.host), address.port);
+        ask_release(m, running.items[i]);
     }
 }
 

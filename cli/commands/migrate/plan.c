@@ -95,7 +95,7 @@ static const char *next_online(const struct migration *m)
 static const char *next_step(struct plan *plan)
 {
     struct migration *m = &plan->m;
-    struct migrate_brokers running = migrate_running(&m->tree, &m->cli->arena);
+    struct metadata_ids running = migrate_running(&m->tree, &m->cli->arena);
     if (plan->has_served) {
         return "craft migrate status";
     }
@@ -118,7 +118,7 @@ static const char *next_step(struct plan *plan)
     }
     if (running.count > 0) {
         return arena_printf(&m->cli->arena, "stop the brokers (%s), then: craft migrate copy",
-                            migration_ids(m, running.ids, running.count));
+                            migration_ids(m, running.items, running.count));
     }
     return "craft migrate copy";
 }
@@ -186,7 +186,7 @@ static void print_json(struct plan *plan, struct buf *out)
 static const char *const *find_connection(struct migration *m)
 {
     struct arena *arena = &m->cli->arena;
-    struct migrate_brokers running = migrate_running(&m->tree, arena);
+    struct metadata_ids running = migrate_running(&m->tree, arena);
     if (running.count == 0 || m->source_count == 0) {
         return NULL;
     }
@@ -194,7 +194,7 @@ static const char *const *find_connection(struct migration *m)
     const char *dir = cli_text(m->cli, "write");
     const char *written = dir == NULL ? NULL : remote_broker_file(m, dir, m->brokers[0].id);
     struct metadata_address address;
-    return migrate_registered_address(migrate_tree_broker(&m->tree, running.ids[0]),
+    return migrate_registered_address(migrate_tree_broker(&m->tree, running.items[0]),
                                       migrate_inter_broker_listener(settings), arena, &address)
                ? remote_broker_connection(m, settings, address, written)
                : NULL;

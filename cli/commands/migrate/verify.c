@@ -83,11 +83,11 @@ static struct migrate_ids verify_brokers(struct migration *m, const struct metad
 
 static void check_guard(struct migration *m)
 {
-    struct migrate_brokers running = migrate_running(&m->tree, &m->cli->arena);
+    struct metadata_ids running = migrate_running(&m->tree, &m->cli->arena);
     if (running.count > 0) {
         migrate_find(&m->findings, MIGRATE_STOP, slice_str("/brokers/ids"),
                      "brokers %s of Apache Kafka run: stop them, the cluster is craft's",
-                     migration_ids(m, running.ids, running.count));
+                     migration_ids(m, running.items, running.count));
     }
     if (m->zookeeper != NULL &&
         !slice_eq(migrate_guard(&m->tree, &m->cli->arena), m->state.attempt)) {

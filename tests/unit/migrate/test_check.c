@@ -86,9 +86,9 @@ START_TEST(who_runs_and_who_guards)
     struct migrate_tree tree = {.znodes = {0}};
     struct arena arena = {0};
     znodes_put(&tree, rows);
-    struct migrate_brokers running = migrate_running(&tree, &arena);
+    struct metadata_ids running = migrate_running(&tree, &arena);
     ck_assert_uint_eq(running.count, 2);
-    ck_assert_int_eq(running.ids[1], 12);
+    ck_assert_int_eq(running.items[1], 12);
     ck_assert(slice_eq_str(migrate_guard(&tree, &arena), "ours"));
     arena_fini(&arena);
     migrate_tree_fini(&tree);
