@@ -247,6 +247,24 @@ def internal_topics_that_come_later_get_the_defaults(_: Cluster) -> None:
 
 
 @case
+def a_cluster_that_has_shrunk_still_creates_its_internal_topics(_: Cluster) -> None:
+    cluster = Cluster("shrunk", controllers=0, combined=1, overrides=[
+        "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
+        "transaction.state.log.num.partitions=1", "default.replication.factor=1",
+        "offsets.topic.replication.factor=1"])
+    cluster.start()
+    at(cluster, "topic", "harden", "--all")
+    cluster.stop("broker-3")
+    cluster.wait_until_fenced(3)
+    at(cluster, "broker", "unregister", "3")
+    find_coordinator(cluster, "broker-2", 1)
+    cluster.settle()
+    assert len(partitions(cluster, "__transaction_state")[0]["replicas"]) == 2
+    assert MIN_ISR not in own_settings(cluster, "__transaction_state")
+    cluster.end()
+
+
+@case
 def a_file_that_is_in_effect_and_cannot_be_read_is_not_called_safe(cluster: Cluster) -> None:
     topic, own = create(cluster, "1:2:3"), create(cluster, "1:2:3", f"{UNCLEAN}=false")
     cluster.stop("broker-4")
