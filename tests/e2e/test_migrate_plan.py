@@ -306,9 +306,11 @@ def a_port_is_taken_unless_kafka_frees_it() -> None:
         says(plan(site, "", *words, status=FAILED), "stop", "9404", "another --http")
         kafka = "import fcntl, sys; fcntl.lockf(lock := open(sys.argv[1], 'a'), fcntl.LOCK_EX); " \
                 "print(flush=True); sys.stdin.read()"
-        for port, status in (7071, FAILED), (9404, OK):
+        agent = "-javaagent:jmx.jar={}:kafka.yml".format
+        for given, inherited, status in (7071, 7072, FAILED), (9404, 7072, OK), (7071, 9404, OK):
             with subprocess.Popen(
-                    [sys.executable, "-c", kafka, ".lock", f"-javaagent:jmx.jar={port}:kafka.yml"],
+                    [sys.executable, "-c", kafka, ".lock", agent(given)],
+                    env={"JAVA_TOOL_OPTIONS": agent(inherited)},
                     cwd=site.data(1), stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
                 assert process.stdout is not None and process.stdout.readline()
                 plan(site, "", *words, status=status)
