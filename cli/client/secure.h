@@ -29,9 +29,11 @@ void client_resolve(struct cli *cli, struct settings_lines *lines);
 const struct net_security *client_secure(struct cli *cli,
                                          const struct client_properties *properties);
 
-/* The same for a command's own cluster. With the file of a node, it connects as that node does to
- * the `controllers`, or else to other brokers. */
-const struct net_security *
-client_secure_own(struct cli *cli, const struct client_properties *properties, bool controllers);
+/* The same for a command's own cluster at `servers`, which may be NULL. With the file of a node, it
+ * connects as that node does to the `controllers`, or else to other brokers; but plainly to the
+ * port of one of the node's PLAINTEXT listeners. */
+const struct net_security *client_secure_own(struct cli *cli,
+                                             const struct client_properties *properties,
+                                             const char *servers, bool controllers);
 
 #endif

@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 """craft config and craft topic alter, configs: settings and where they come from."""
 import subprocess
+from pathlib import Path
 
-from cli_lib import FAILED, USAGE, at, craft, json_at, rows, topic_of
-from lib import BIN, case, main, unique, wait_for
+from cli_lib import FAILED, OK, USAGE, at, craft, json_at, rows, topic_of
+from lib import BIN, Cluster, case, main, unique, wait_for
 
 
 def values(cluster, *words):
@@ -27,6 +28,17 @@ def calls_that_make_no_sense(cluster):
             (["topic", "alter", "t", "--partitions", "3", "--assignment", "x"], "1:2:3")]:
         out, err = craft(*words, *server, status=USAGE)
         assert said in err and not out, f"{words}: {err}"
+
+
+@case
+def a_nodes_file_asks_for_no_tls_at_its_plain_port(cluster: Cluster) -> None:
+    file, port = Path(cluster.dir, "node.properties"), cluster.port("broker-1")
+    for plain, secured, status in (port, 1, OK), (1, port, FAILED):
+        file.write_text(f"process.roles=broker\nsecurity.inter.broker.protocol=SSL\n"
+                        f"listeners=PLAINTEXT://127.0.0.1:{plain},SSL://127.0.0.1:{secured}\n")
+        err = craft("group", "list", "-b", cluster.address("broker-1"), "--command-config",
+                    str(file), *(["--timeout", "1"] if status == FAILED else []), status=status)[1]
+        assert "node.properties" not in err, err
 
 
 @case
