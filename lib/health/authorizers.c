@@ -1,27 +1,16 @@
 /* Findings about nodes that do not enforce ACLs. A node without an authorizer often refuses the
  * observer's authentication too, so the brokers' probes count as well. */
 #include "base/map.h"
+#include "base/text.h"
 #include "health/private.h"
-
-/* NULL if the broker does not show that setting. */
-static const struct slice *setting(const struct health_broker *broker, const char *name)
-{
-    for (int32_t i = 0; broker->settings != NULL && i < broker->settings->configs_count; i++) {
-        if (slice_eq_str(broker->settings->configs[i].name, name) &&
-            !broker->settings->configs[i].is_sensitive) {
-            return &broker->settings->configs[i].value;
-        }
-    }
-    return NULL;
-}
 
 static int8_t by_settings(const struct health_broker *broker)
 {
-    const struct slice *name = setting(broker, "authorizer.class.name");
-    if (name == NULL) {
+    struct slice name = health_setting_of(broker->settings, "authorizer.class.name").value;
+    if (slice_is_null(name)) {
         return HEALTH_AUTHORIZER_UNKNOWN;
     }
-    return name->len > 0 ? HEALTH_AUTHORIZER_ON : HEALTH_AUTHORIZER_OFF;
+    return name.len > 0 ? HEALTH_AUTHORIZER_ON : HEALTH_AUTHORIZER_OFF;
 }
 
 static void note(struct map *by_id, struct arena *arena, int32_t id, int8_t authorizer)
@@ -57,18 +46,12 @@ static bool is(const struct map *by_id, int32_t id, enum health_authorizer autho
     return node != NULL && node->authorizer == (int8_t)authorizer;
 }
 
-/* `users` is a value of super.users. */
-static bool has_anonymous(const char *users)
+/* `users` is a value of super.users, or null. */
+static bool has_anonymous(struct slice users)
 {
-    static const char anonymous[] = "User:ANONYMOUS";
-    for (const char *at = users; at != NULL; at = strchr(at, ';')) {
-        at += strspn(at, "; \t");
-        if (strncmp(at, anonymous, strlen(anonymous)) == 0) {
-            at += strlen(anonymous);
-            at += strspn(at, " \t");
-            if (*at == ';' || *at == '\0') {
-                return true;
-            }
+    for (struct slice user; text_item(&users, ';', &user);) {
+        if (slice_eq_str(text_strip(user, " \t"), "User:ANONYMOUS")) {
+            return true;
         }
     }
     return false;
@@ -76,9 +59,8 @@ static bool has_anonymous(const char *users)
 
 static void check_super_users(const struct evaluation *e, const struct health_broker *broker)
 {
-    const struct slice *users = setting(broker, "super.users");
-    if (users != NULL && by_settings(broker) == HEALTH_AUTHORIZER_ON &&
-        has_anonymous(arena_printf(e->arena, "%.*s", SLICE_ARG(*users)))) {
+    if (by_settings(broker) == HEALTH_AUTHORIZER_ON &&
+        has_anonymous(health_setting_of(broker->settings, "super.users").value)) {
         health_warn(health_add(e->report, HEALTH_AUTHORIZER, health_node_name(e, broker->id),
                                "User:ANONYMOUS is a super user, so ACLs do not apply on a listener "
                                "without authentication"),

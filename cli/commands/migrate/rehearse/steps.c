@@ -87,32 +87,16 @@ static bool coordinators_have_loaded(struct rehearsal *r)
     return groups->error_code == 0 && txns->error_code == 0;
 }
 
-static bool has_stopped(struct rehearsal *r, enum scratch_role role)
+static bool has_stopped(struct rehearsal *r)
 {
-    return r->scratch.nodes[role].pid == 0;
-}
-
-static bool follower_has_stopped(struct rehearsal *r)
-{
-    return has_stopped(r, SCRATCH_FOLLOWER);
-}
-
-static bool broker_has_stopped(struct rehearsal *r)
-{
-    return has_stopped(r, SCRATCH_BROKER);
-}
-
-static bool controller_has_stopped(struct rehearsal *r)
-{
-    return has_stopped(r, SCRATCH_CONTROLLER);
+    return r->scratch.nodes[r->stopping].pid == 0;
 }
 
 static bool stop(struct rehearsal *r, enum scratch_role role)
 {
-    static condition_fn *const conditions[SCRATCH_NODES] = {
-        controller_has_stopped, broker_has_stopped, follower_has_stopped};
+    r->stopping = role;
     scratch_stop(&r->scratch, role);
-    return wait_until(r, conditions[role], "a node to stop");
+    return wait_until(r, has_stopped, "a node to stop");
 }
 
 /* ---- the steps ---- */

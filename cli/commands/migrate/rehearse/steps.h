@@ -9,7 +9,8 @@ struct rehearsal {
     struct migration m;
     struct migrate_findings findings;
     struct scratch scratch;
-    struct parts partitions; /* of the sample, each with its end offset */
+    struct parts partitions;    /* of the sample, each with its end offset */
+    enum scratch_role stopping; /* the node that was last told to stop */
     /* The results. */
     uint64_t sample_bytes;
     uint64_t retention_bytes; /* that the first pass would delete from the real logs */
