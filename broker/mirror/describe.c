@@ -208,10 +208,10 @@ static void add_stop(const struct mirror_coordinator *c, struct arena *arena, RE
     const struct mirror_survey *newest = mirror_newest_survey(c->latest, c->checkpoint);
     out->promotion_awaits = mirror_problem_dup(&report->promotion_awaits, arena);
     out->groups = report->source_groups;
-    out->skips = report->failover_skips;
-    out->skips_count = report->failover_skips_count;
-    out->promotion_skips = report->promotion_skips;
-    out->promotion_skips_count = report->promotion_skips_count;
+    out->skips = report->failover_skips.items;
+    out->skips_count = report->failover_skips.count;
+    out->promotion_skips = report->promotion_skips.items;
+    out->promotion_skips_count = report->promotion_skips.count;
     out->contested_groups = report->contested;
     out->contested_groups_count = report->contested_count;
     if (newest != NULL) {

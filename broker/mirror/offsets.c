@@ -1,6 +1,7 @@
 /* See offsets.h. */
 #include "broker/mirror/offsets.h"
 
+#include "base/grow.h"
 #include "base/text.h"
 #include "metadata/settings/rows.h"
 #include "proto/kafka/share_finished.h"
@@ -284,29 +285,59 @@ void mirror_offsets_plan_stop(const struct mirror_view *view,
     }
 }
 
-bool mirror_offset_is_gone(const struct mirror_view *view, const struct mirror_offset *offset)
+/* Would a stop raise a position that is below our log start past records that the source has? Fills
+ * in the offsets of those records. */
+static bool skips_records(const struct mirror_view *view, int64_t source_start, int64_t position,
+                          struct wire_mirror_skip *out)
 {
-    const struct wire_mirror_progress *p =
-        mirror_progress_of(map_get(&view->topics, offset->topic), offset->partition);
-    return p != NULL && offset->offset < p->log_start_offset;
-}
-
-bool mirror_offset_skips(const struct mirror_view *view, int64_t source_start,
-                         const struct mirror_offset *offset, struct wire_mirror_skip *out)
-{
-    const struct mirror_topic *t = map_get(&view->topics, offset->topic);
-    const struct wire_mirror_progress *p = mirror_progress_of(t, offset->partition);
+    const struct mirror_topic *t = map_get(&view->topics, out->topic);
+    const struct wire_mirror_progress *p = mirror_progress_of(t, out->partition);
     ASSERT(p != NULL);
-    struct metadata_mirrored_partition record = mirror_view_partition(view, t, offset->partition);
-    int64_t first = max_i64(offset->offset, source_start);
+    struct metadata_mirrored_partition record = mirror_view_partition(view, t, out->partition);
+    int64_t first = max_i64(position, source_start);
     if (first >= record.fork_offset) { /* the source has left those offsets unused */
         first = max_i64(first, record.join_offset);
     }
-    out->topic = offset->topic;
-    out->partition = offset->partition;
     out->first_offset = first;
     out->last_offset = p->log_start_offset - 1;
     return first < p->log_start_offset;
+}
+
+struct mirror_skips mirror_find_skips(const struct mirror_view *view,
+                                      const struct mirror_survey *survey,
+                                      const struct mirror_survey *latest,
+                                      const struct mirror_groups *ours, struct arena *arena)
+{
+    const struct mirror_groups *groups = survey != NULL ? &survey->groups : ours;
+    ASSERT(groups != NULL);
+    struct slice floors = mirror_checkpoint_group(view->mirror, arena);
+    struct mirror_skips skips = {0};
+    size_t at = 0;
+    for (const struct mirror_group *g; (g = map_next(&groups->by_id, &at)) != NULL;) {
+        size_t i = 0;
+        for (const struct mirror_offset *o; (o = map_next(&g->offsets, &i)) != NULL;) {
+            const struct mirror_offset *copy =
+                mirror_groups_get(ours, g->id, o->topic, o->partition);
+            const struct wire_mirror_progress *p =
+                mirror_progress_of(map_get(&view->topics, o->topic), o->partition);
+            bool is_copied = copy != NULL && copy->is_mirrored;
+            int64_t position = is_copied ? copy->offset : o->offset;
+            if ((survey == NULL && !is_copied) || p == NULL || position >= p->log_start_offset) {
+                continue;
+            }
+            const struct mirror_offset *floor =
+                mirror_groups_get(ours, floors, o->topic, o->partition);
+            int64_t start = mirror_source_start(view, latest, floor, o->topic, o->partition);
+            struct wire_mirror_skip skip = {.topic = o->topic, .partition = o->partition};
+            if (skips_records(view, start, position, &skip)) {
+                skip.group_id = arena_dup(arena, g->id);
+                skip.topic = arena_dup(arena, o->topic);
+                skips.items = GROW(arena, skips.items, skips.count);
+                skips.items[skips.count++] = skip;
+            }
+        }
+    }
+    return skips;
 }
 
 bool mirror_group_is_contested(const struct mirror_group *group,

@@ -47,13 +47,18 @@ void mirror_offsets_plan_stop(const struct mirror_view *view,
                               const struct mirror_survey *checkpoint, bool is_last,
                               struct mirror_groups *out);
 
-/* Is the offset below our log start, to which a stop raises it? */
-bool mirror_offset_is_gone(const struct mirror_view *view, const struct mirror_offset *offset);
+struct mirror_skips {
+    struct wire_mirror_skip *items;
+    int32_t count;
+};
 
-/* Would an offset that is gone be raised past records that the source has? Fills in `out` except
- * for the group. */
-bool mirror_offset_skips(const struct mirror_view *view, int64_t source_start,
-                         const struct mirror_offset *offset, struct wire_mirror_skip *out);
+/* The records that only the source has, and that groups would skip at a stop; all in `arena`. A
+ * group goes on from its copied offsets in `ours`, and else from those of `survey`. One of those
+ * two may be NULL, and so may `latest`, which has the source's log starts. */
+struct mirror_skips mirror_find_skips(const struct mirror_view *view,
+                                      const struct mirror_survey *survey,
+                                      const struct mirror_survey *latest,
+                                      const struct mirror_groups *ours, struct arena *arena);
 
 /* Has this group of our cluster a position of its own, where the source may have one too? */
 bool mirror_group_is_contested(const struct mirror_group *group,

@@ -42,11 +42,6 @@ void mirror_judge_checkpoint(struct mirror_view *view, const struct mirror_surve
                              const struct mirror_survey *latest, bool awaits_all,
                              struct mirror_problem *why_not);
 
-/* The records that only the source has, and that its groups in that survey have yet to read. */
-struct wire_mirror_skip *mirror_promotion_skips(const struct mirror_view *view,
-                                                const struct mirror_survey *survey,
-                                                struct arena *arena, int32_t *count);
-
 /* We have every record of the source, no transaction is open, and its groups have no members and
  * skip nothing without the operator's choice. If the mirror is being promoted, the records are also
  * synced, and a craft source is frozen. */

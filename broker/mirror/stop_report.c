@@ -2,8 +2,6 @@
 #include "broker/mirror/stop_report.h"
 
 #include "base/grow.h"
-#include "broker/mirror/offsets.h"
-#include "broker/mirror/rules.h"
 
 const struct mirror_survey *mirror_newest_survey(const struct mirror_survey *latest,
                                                  const struct mirror_survey *checkpoint)
@@ -45,62 +43,19 @@ static void add_readers(const struct mirror_readings *from, const struct mirror_
     }
 }
 
-/* A failover goes on from the offsets that were copied, and else from those of the survey. Without
- * a survey, each group that has such offsets counts as one of the source's. */
-static void add_failover_skips(const struct mirror_readings *from,
-                               const struct mirror_survey *survey, struct mirror_stop_report *out)
-{
-    const struct mirror_groups *groups = survey != NULL ? &survey->groups : from->groups;
-    struct slice floors = mirror_checkpoint_group(from->view->mirror, &out->arena);
-    size_t at = 0;
-    for (const struct mirror_group *g; (g = map_next(&groups->by_id, &at)) != NULL;) {
-        struct wire_mirror_skip skip = {.group_id = g->id};
-        size_t i = 0;
-        for (const struct mirror_offset *o; (o = map_next(&g->offsets, &i)) != NULL;) {
-            const struct mirror_offset *ours =
-                mirror_groups_get(from->groups, g->id, o->topic, o->partition);
-            bool is_copied = ours != NULL && ours->is_mirrored;
-            const struct mirror_offset *position = is_copied ? ours : o;
-            if ((survey == NULL && !is_copied) || !mirror_offset_is_gone(from->view, position)) {
-                continue;
-            }
-            const struct mirror_offset *floor =
-                mirror_groups_get(from->groups, floors, o->topic, o->partition);
-            int64_t start =
-                mirror_source_start(from->view, from->latest, floor, o->topic, o->partition);
-            if (mirror_offset_skips(from->view, start, position, &skip)) {
-                out->failover_skips =
-                    GROW(&out->arena, out->failover_skips, out->failover_skips_count);
-                out->failover_skips[out->failover_skips_count++] = skip;
-            }
-        }
-    }
-}
-
-/* The report outlives its surveys. */
-static void copy_names(struct wire_mirror_skip *skips, int32_t count, struct arena *arena)
-{
-    for (int32_t i = 0; i < count; i++) {
-        skips[i].group_id = arena_dup(arena, skips[i].group_id);
-        skips[i].topic = arena_dup(arena, skips[i].topic);
-    }
-}
-
 void mirror_stop_report_make(const struct mirror_readings *from, struct mirror_stop_report *out)
 {
     const struct mirror_survey *newest = mirror_newest_survey(from->latest, from->checkpoint);
     const struct mirror_survey *survey = from->checkpoint != NULL ? from->checkpoint : newest;
-    add_failover_skips(from, survey, out);
+    out->failover_skips =
+        mirror_find_skips(from->view, survey, from->latest, from->groups, &out->arena);
     if (newest != NULL) {
-        out->promotion_skips =
-            mirror_promotion_skips(from->view, newest, &out->arena, &out->promotion_skips_count);
+        out->promotion_skips = mirror_find_skips(from->view, newest, newest, NULL, &out->arena);
     }
     for (int32_t i = 0; newest != NULL && i < newest->difference_count; i++) {
         out->differences = GROW(&out->arena, out->differences, out->difference_count);
         out->differences[out->difference_count++] = arena_dup(&out->arena, newest->differences[i]);
     }
-    copy_names(out->failover_skips, out->failover_skips_count, &out->arena);
-    copy_names(out->promotion_skips, out->promotion_skips_count, &out->arena);
     size_t at = 0;
     for (const struct mirror_group *g; (g = map_next(&from->groups->by_id, &at)) != NULL;) {
         bool is_contested =

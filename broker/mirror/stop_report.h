@@ -5,8 +5,7 @@
 #ifndef BROKER_MIRROR_STOP_REPORT_H
 #define BROKER_MIRROR_STOP_REPORT_H
 
-#include "broker/mirror/survey.h"
-#include "broker/mirror/view.h"
+#include "broker/mirror/offsets.h"
 
 struct mirror_readings {
     const struct mirror_view *view;
@@ -26,10 +25,8 @@ struct mirror_stop_report {
     struct arena arena;
     struct mirror_problem promotion_awaits; /* set by the coordinator */
     int32_t source_groups;                  /* that have offsets */
-    struct wire_mirror_skip *failover_skips;
-    int32_t failover_skips_count;
-    struct wire_mirror_skip *promotion_skips;
-    int32_t promotion_skips_count;
+    struct mirror_skips failover_skips;
+    struct mirror_skips promotion_skips;
     struct wire_describe_mirror_response_contested_groups *contested;
     int32_t contested_count;
     struct slice *differences; /* of the newest survey, with those that its round has added */

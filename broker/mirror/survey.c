@@ -137,7 +137,6 @@ static void ask_freeze(struct mirror_survey *s)
     struct wire_alter_mirror_request *request =
         survey_call(s, MIRROR_ANY_BROKER, WIRE_API_ALTER_MIRROR, NULL);
     struct metadata_iter it = metadata_mirrored_topics(s->image);
-    s->can_freeze = true;
     request->action = survey_is_promoting(s) ? WIRE_MIRROR_FREEZE : WIRE_MIRROR_THAW;
     request->mirror_id = s->mirror->id;
     request->version = s->mirror->version;

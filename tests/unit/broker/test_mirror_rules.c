@@ -95,7 +95,7 @@ static struct mirror_survey *survey_with(int64_t group_offset)
         .settings = ARENA_NEW(&s->arena, struct wire_mirror_setting)};
     *topic->partitions = (struct mirror_source_partition){1, 0, END, END, WIRE_WRITERS_NONE, START};
     map_put(&s->topics, topic->name, topic);
-    s->can_freeze = true;
+    s->is_craft = true;
     put_offset(&s->groups, group_offset, false, false);
     return s;
 }
@@ -422,17 +422,13 @@ START_TEST(a_checkpoint_stores_what_the_source_has_deleted)
         struct mirror_survey *s = survey_with(1);
         struct mirror_source_topic *topic = map_get(&s->topics, slice_str("orders"));
         struct mirror_groups out = {0};
-        struct wire_mirror_skip skip;
         topic->partitions->log_start = their_starts[i];
         ck_assert(is_reached(s));
         mirror_offsets_plan(view, s, s, &out);
         const struct mirror_offset *o = mirror_groups_get(&out, slice_str("g"), topic->name, 0);
-        const struct mirror_offset *floor = mirror_groups_get(
-            &out, mirror_checkpoint_group(view->mirror, &out.arena), topic->name, 0);
-        int64_t start = mirror_source_start(view, NULL, floor, topic->name, 0);
         ck_assert_int_eq(o->offset, 1);
-        ck_assert(mirror_offset_is_gone(view, o));
-        ck_assert(mirror_offset_skips(view, start, o, &skip) == (their_starts[i] < START));
+        ck_assert_int_eq(mirror_find_skips(view, s, NULL, &out, &out.arena).count,
+                         their_starts[i] < START);
         mirror_groups_fini(&out);
         mirror_survey_free(s);
     }
