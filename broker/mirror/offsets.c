@@ -2,6 +2,7 @@
 #include "broker/mirror/offsets.h"
 
 #include "base/grow.h"
+#include "base/search.h"
 #include "base/text.h"
 #include "metadata/settings/rows.h"
 #include "proto/kafka/share_finished.h"
@@ -22,12 +23,7 @@ struct slice mirror_checkpoint_group(const struct metadata_mirror *mirror, struc
 
 bool mirror_group_is_among(struct metadata_texts ids, struct slice id)
 {
-    for (size_t i = 0; i < ids.count; i++) {
-        if (slice_eq(ids.items[i], id)) {
-            return true;
-        }
-    }
-    return false;
+    return slices_contain(ids.items, ids.count, id);
 }
 
 static const struct mirror_offset *in_survey(const struct mirror_survey *survey,

@@ -1,6 +1,7 @@
 /* See security.h. */
 #include "broker/mirroring/security.h"
 
+#include "base/search.h"
 #include "base/text.h"
 #include "metadata/settings/addresses.h"
 #include "metadata/settings/lines.h"
@@ -28,16 +29,6 @@ static const char *const allowed[] = {
     "ssl.protocol",
     "ssl.truststore.certificates",
 };
-
-static enum err check_name(const char *name, struct buf *why)
-{
-    for (size_t i = 0; i < ARRAY_LEN(allowed); i++) {
-        if (strcmp(name, allowed[i]) == 0) {
-            return ERR_NONE;
-        }
-    }
-    return REFUSE(why, "a mirror does not take the setting %s", name);
-}
 
 static const char *get(void *lines, const char *name)
 {
@@ -84,7 +75,9 @@ static enum err read_lines(struct net_security *out, struct settings_lines *line
     const char *name = get(lines, "security.protocol");
     enum metadata_security_protocol protocol = METADATA_PLAINTEXT;
     for (size_t i = 0; i < lines->count; i++) {
-        TRY(check_name(lines->items[i].name, why));
+        if (!strings_contain(allowed, ARRAY_LEN(allowed), slice_str(lines->items[i].name))) {
+            return REFUSE(why, "a mirror does not take the setting %s", lines->items[i].name);
+        }
     }
     if (name != NULL && !metadata_protocol_parse(name, &protocol)) {
         return REFUSE(why,

@@ -60,6 +60,16 @@ static inline bool strings_contain(const char *const *strings, size_t count, str
     return false;
 }
 
+static inline bool slices_contain(const struct slice *slices, size_t count, struct slice text)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (slice_eq(slices[i], text)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The number of strings in a list that ends with NULL. */
 static inline size_t strings_count(const void *strings)
 {

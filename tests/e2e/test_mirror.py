@@ -1,7 +1,5 @@
 #!/usr/bin/python3
 """What a mirror copies, and how it stops and is reversed."""
-from pathlib import Path
-
 from confluent_kafka import Consumer
 
 from lib import IS_FULL, Error, case, free_port, main, unique, wait_for
@@ -585,8 +583,6 @@ def a_drill_is_checked_on_a_primary_of(commit: str) -> None:
         back.run("promote")
         mirror.run("reverse", "--source", old.bootstrap)
         assert mirror.is_equal(topic)
-        assert not any("cannot compare" in Path(site.dir, "transcript.txt").read_text()
-                       for site in (old, NEW))
 
 
 @case

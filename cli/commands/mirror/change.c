@@ -1,4 +1,5 @@
 /* craft mirror pause, resume, recopy, delete and thaw. */
+#include "base/search.h"
 #include "cli/commands/mirror/mirror.h"
 #include "cli/frame/hints.h"
 
@@ -117,11 +118,8 @@ static void thaw(struct cli *cli)
     const MIRROR_STATUS *status = mirror_status(cli, SLICE_NULL);
     add_topics(cli, request, 0);
     for (int32_t i = 0; i < request->topics_count; i++) {
-        bool is_frozen = false;
-        for (int32_t t = 0; t < status->frozen_topics_count; t++) {
-            is_frozen |= slice_eq(status->frozen_topics[t], request->topics[i]);
-        }
-        if (!is_frozen) {
+        if (!slices_contain(status->frozen_topics, (size_t)status->frozen_topics_count,
+                            request->topics[i])) {
             cli_fail(cli, "topic %.*s is not frozen", SLICE_ARG(request->topics[i]));
         }
     }

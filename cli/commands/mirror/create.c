@@ -175,9 +175,7 @@ static void alter(struct cli *cli)
     }
     if (mirror_try(cli, request) && request->accept_loss) {
         struct mirror_report report = mirror_report_new(cli);
-        struct table tails;
-        mirror_ranges_init(&tails);
-        mirror_add_tails(&tails, status);
+        struct table tails = mirror_tails(status);
         mirror_report_table(&report, "Records that only this cluster has, and that this gives up",
                             "tails", &tails);
         mirror_report_print(&report);
@@ -234,8 +232,8 @@ static void await_tails(struct cli *cli, struct table *tails)
                      "the mirror goes on, and its tails may still grow: see craft mirror status");
         return;
     }
-    table_clear(tails);
-    mirror_add_tails(tails, status);
+    table_fini(tails);
+    *tails = mirror_tails(status);
     for (int32_t t = 0; t < status->topics_count; t++) {
         for (int32_t i = 0; i < status->topics[t].partitions_count; i++) {
             const struct wire_mirror_partition *p = &status->topics[t].partitions[i];
@@ -283,7 +281,7 @@ static void reverse(struct cli *cli)
                  (bool)(probed->options.own_retention > 0));
     MIRROR_FIELD(&report, "less retention", "lessRetention", check->shortened);
     MIRROR_FIELD(&report, "copied whole", "copiedWhole", check->copied_whole);
-    mirror_report_tails(&report, &check->tails);
+    mirror_report_tails(&report, check->tails);
     mirror_report_table(&report,
                         "Records that the source no longer has, and that a reverse deletes here",
                         "deleted", &check->deleted);

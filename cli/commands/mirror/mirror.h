@@ -39,9 +39,6 @@ mirror_send_probe(struct cli *cli, const struct wire_probe_mirror_request *reque
 /* A new mirror that replaces a stopped one takes over the ACLs that this one has copied. */
 void mirror_inherit_acls(struct cli *cli, struct wire_alter_mirror_request *request);
 
-/* After ask_try(): an error ends the command, with the server's message. */
-void mirror_need(struct cli *cli, enum err e);
-
 bool mirror_matches(struct cli *cli, struct slice regex, struct slice name);
 
 /* The effective value; null if it cannot be read. */
@@ -81,12 +78,12 @@ void mirror_report_print(struct mirror_report *report);
 void mirror_report_head(struct mirror_report *report, const MIRROR_STATUS *status);
 void mirror_report_access(struct mirror_report *report, const MIRROR_STATUS *status);
 
-/* Rows of a topic, a partition, the first and the last offset. */
-void mirror_ranges_init(struct table *ranges);
+/* An empty table for rows of a topic, a partition, the first and the last offset. */
+struct table mirror_ranges(void);
 
 /* The tails that a reverse keeps, as such ranges. */
-void mirror_add_tails(struct table *tails, const MIRROR_STATUS *status);
-void mirror_report_tails(struct mirror_report *report, struct table *tails);
+struct table mirror_tails(const MIRROR_STATUS *status);
+void mirror_report_tails(struct mirror_report *report, struct table take_tails);
 
 /* Before retention begins here: without --accept-loss, complains about each tail that the source's
  * log start has passed. */

@@ -106,32 +106,35 @@ void mirror_report_access(struct mirror_report *report, const MIRROR_STATUS *sta
         mirror_texts(status->principals_without_user, status->principals_without_user_count));
 }
 
-void mirror_ranges_init(struct table *ranges)
+struct table mirror_ranges(void)
 {
     static const struct table_column columns[] = {{"TOPIC", "topic", TABLE_TEXT},
                                                   {"PARTITION", "partition", TABLE_NUMBER},
                                                   {"FIRST", "firstOffset", TABLE_NUMBER},
                                                   {"LAST", "lastOffset", TABLE_NUMBER}};
-    table_init(ranges, columns, ARRAY_LEN(columns));
+    return (struct table){.columns = columns, .column_count = ARRAY_LEN(columns)};
 }
 
-void mirror_add_tails(struct table *tails, const MIRROR_STATUS *status)
+struct table mirror_tails(const MIRROR_STATUS *status)
 {
+    struct table tails = mirror_ranges();
     for (int32_t t = 0; t < status->topics_count; t++) {
         for (int32_t i = 0; i < status->topics[t].partitions_count; i++) {
             const struct wire_mirror_partition *p = &status->topics[t].partitions[i];
             if (p->tail_end_offset > max_i64(p->fork_offset, p->log_start_offset)) {
-                TABLE_ROW(tails, status->topics[t].name, i, p->fork_offset, p->tail_end_offset - 1);
+                TABLE_ROW(&tails, status->topics[t].name, i, p->fork_offset,
+                          p->tail_end_offset - 1);
             }
         }
     }
+    return tails;
 }
 
-void mirror_report_tails(struct mirror_report *report, struct table *tails)
+void mirror_report_tails(struct mirror_report *report, struct table take_tails)
 {
     mirror_report_table(report,
                         "Records that only this cluster has, and that groups may have to replay",
-                        "tails", tails);
+                        "tails", &take_tails);
 }
 
 void mirror_check_old_tails(struct cli *cli, const MIRROR_STATUS *status)

@@ -141,9 +141,10 @@ void mirror_check_reverse(struct cli *cli, const struct wire_mirror_options *opt
                           struct mirror_reverse_check *out)
 {
     struct check c = {.cli = cli, .out = out, .has_own_retention = options->own_retention > 0};
-    *out = (struct mirror_reverse_check){.copied_whole = json_array(), .shortened = json_array()};
-    mirror_ranges_init(&out->tails);
-    mirror_ranges_init(&out->deleted);
+    *out = (struct mirror_reverse_check){.tails = mirror_ranges(),
+                                         .deleted = mirror_ranges(),
+                                         .copied_whole = json_array(),
+                                         .shortened = json_array()};
     for (int32_t t = 0; t < probed->topics_count; t++) {
         int32_t i = 0;
         while (i < probed->adopted_count &&
@@ -159,12 +160,7 @@ void mirror_check_reverse(struct cli *cli, const struct wire_mirror_options *opt
     out->has_obstacle |= !mirror_compare_logs(cli, options, c.logs, c.log_count);
     table_sort(&out->tails);
     table_sort(&out->deleted);
-    bool lacks_starts = probed->topics_count > 0 && probed->topics[0].log_start_offsets_count == 0;
-    if (lacks_starts && !c.has_own_retention) {
-        cli_say(cli, "this cluster's release cannot compare the logs' starts: without "
-                     "--own-retention, it deletes whatever the source no longer has");
-    }
-    if (out->tails.count > 0 && !lacks_starts) {
+    if (out->tails.count > 0) {
         cli_say(cli, "export the records that only this cluster has: they are never copied, and %s",
                 c.has_own_retention ? "its retention deletes them"
                                     : arena_printf(&cli->arena, "their partitions grow until %s",

@@ -3,15 +3,6 @@
 
 #include <inttypes.h>
 
-#define TOPIC_COLUMN \
-    { \
-        "TOPIC", "topic", TABLE_TEXT \
-    }
-#define PARTITION_COLUMN \
-    { \
-        "PARTITION", "partition", TABLE_NUMBER \
-    }
-
 static struct slice held_back_by(const MIRROR_STATUS *status)
 {
     bool lacks = !status->has_progress && status->state != METADATA_MIRROR_STOPPED;
@@ -57,7 +48,7 @@ static void list_mirrors(struct cli *cli)
 
 static void add_topics(struct mirror_report *report, const MIRROR_STATUS *status)
 {
-    static const struct table_column columns[] = {TOPIC_COLUMN,
+    static const struct table_column columns[] = {{"TOPIC", "topic", TABLE_TEXT},
                                                   {"PARTITIONS", "partitions", TABLE_NUMBER},
                                                   {"STATE", "state", TABLE_TEXT},
                                                   {"IN-CHECKPOINT", "inCheckpoint", TABLE_BOOL},
@@ -106,17 +97,12 @@ static struct slice problem_of(struct cli *cli, const struct wire_mirror_partiti
 
 static void add_partitions(struct mirror_report *report, const MIRROR_STATUS *status)
 {
-    static const struct table_column columns[] = {TOPIC_COLUMN,
-                                                  PARTITION_COLUMN,
-                                                  {"OFFSET", "offset", TABLE_NUMBER},
-                                                  {"SOURCE", "sourceOffset", TABLE_NUMBER},
-                                                  {"LAG", "lag", TABLE_NUMBER},
-                                                  {"PROBLEM", "problem", TABLE_TEXT}};
+    static const struct table_column columns[] = {
+        {"TOPIC", "topic", TABLE_TEXT},     {"PARTITION", "partition", TABLE_NUMBER},
+        {"OFFSET", "offset", TABLE_NUMBER}, {"SOURCE", "sourceOffset", TABLE_NUMBER},
+        {"LAG", "lag", TABLE_NUMBER},       {"PROBLEM", "problem", TABLE_TEXT}};
     struct table table;
-    struct table tails;
     table_init(&table, columns, ARRAY_LEN(columns));
-    mirror_ranges_init(&tails);
-    mirror_add_tails(&tails, status);
     for (int32_t t = 0; t < status->topics_count; t++) {
         for (int32_t i = 0; i < status->topics[t].partitions_count; i++) {
             const struct wire_mirror_partition *p = &status->topics[t].partitions[i];
@@ -130,12 +116,13 @@ static void add_partitions(struct mirror_report *report, const MIRROR_STATUS *st
         }
     }
     mirror_report_table(report, "", "partitions", &table);
-    mirror_report_tails(report, &tails);
+    mirror_report_tails(report, mirror_tails(status));
 }
 
 static void add_omitted(struct mirror_report *report, const MIRROR_STATUS *status)
 {
-    static const struct table_column columns[] = {TOPIC_COLUMN, {"REASON", "reason", TABLE_TEXT}};
+    static const struct table_column columns[] = {{"TOPIC", "topic", TABLE_TEXT},
+                                                  {"REASON", "reason", TABLE_TEXT}};
     struct table table;
     table_init(&table, columns, ARRAY_LEN(columns));
     for (int32_t i = 0; i < status->omitted_count; i++) {

@@ -1,6 +1,7 @@
 /* craft mirror promote and failover. The cluster carries them out; a command that is run again only
  * waits and reports. */
 #include "base/grow.h"
+#include "base/search.h"
 #include "base/text.h"
 #include "cli/client/admin/groups.h"
 #include "cli/commands/mirror/mirror.h"
@@ -50,14 +51,6 @@ static void choose_sides(struct cli *cli, const MIRROR_STATUS *status,
 
 /* ---- what else refuses a stop ---- */
 
-static bool is_among(const struct slice *ids, int32_t count, struct slice id)
-{
-    while (count > 0 && !slice_eq(ids[count - 1], id)) {
-        count--;
-    }
-    return count > 0;
-}
-
 /* Drops the skips of groups that keep their offsets here, and returns how many are left. A
  * promotion lets a group skip records only if it is to be reset. */
 static int32_t check_skips(struct cli *cli, struct wire_mirror_skip *skips, int32_t listed,
@@ -66,11 +59,11 @@ static int32_t check_skips(struct cli *cli, struct wire_mirror_skip *skips, int3
     int32_t count = 0;
     for (int32_t i = 0; i < listed; i++) {
         struct wire_mirror_skip skip = skips[i];
-        if (is_among(r->kept_groups, r->kept_groups_count, skip.group_id)) {
+        if (slices_contain(r->kept_groups, (size_t)r->kept_groups_count, skip.group_id)) {
             continue;
         }
         skips[count++] = skip;
-        if (!is_among(r->reset_groups, r->reset_groups_count, skip.group_id)) {
+        if (!slices_contain(r->reset_groups, (size_t)r->reset_groups_count, skip.group_id)) {
             r->reset_groups = GROW(&cli->arena, r->reset_groups, r->reset_groups_count);
             r->reset_groups[r->reset_groups_count++] = skip.group_id;
         }
@@ -92,7 +85,7 @@ static void check_resets(struct cli *cli, const MIRROR_STATUS *status,
     for (int32_t t = 0; t < status->topics_count; t++) {
         const struct wire_mirror_topic *topic = &status->topics[t];
         for (int32_t i = 0; i < topic->groups_count; i++) {
-            if (is_among(r->reset_groups, r->reset_groups_count, topic->groups[i])) {
+            if (slices_contain(r->reset_groups, (size_t)r->reset_groups_count, topic->groups[i])) {
                 cli_say(
                     cli,
                     "group %.*s is reset to the log start of %.*s where the source's offsets are "
@@ -324,10 +317,7 @@ static void stop(struct cli *cli, struct wire_alter_mirror_request *request)
                  mirror_texts(before->differences, before->differences_count));
     add_ends(&report, status, request->margin);
     mirror_report_skips(&report, skips, skip_count);
-    struct table tails;
-    mirror_ranges_init(&tails);
-    mirror_add_tails(&tails, status);
-    mirror_report_tails(&report, &tails);
+    mirror_report_tails(&report, mirror_tails(status));
     add_retention(&report, before);
     if (is_failover) {
         mirror_report_uncovered(&report, before);
