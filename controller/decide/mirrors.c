@@ -58,15 +58,20 @@ struct metadata_mirror *decide_mirror_version(const struct metadata_mirror *mirr
     return next;
 }
 
-int32_t decide_mirror_first_failed(const struct metadata_image *image, struct uuid topic_id)
+struct decide_mirror_failures decide_mirror_failures(const struct metadata_image *image,
+                                                     struct uuid topic_id)
 {
-    int32_t count = metadata_topic_by_id(image, topic_id)->partition_count;
-    for (int32_t i = 0; i < count; i++) {
-        if (metadata_mirrored_partition(image, topic_id, i).failure != METADATA_MIRROR_NO_FAILURE) {
-            return i;
+    const struct metadata_topic *topic = metadata_topic_by_id(image, topic_id);
+    ASSERT(topic != NULL);
+    struct decide_mirror_failures found = {.first_lasting = -1};
+    for (int32_t i = 0; i < topic->partition_count && found.first_lasting < 0; i++) {
+        int32_t failure = metadata_mirrored_partition(image, topic_id, i).failure;
+        if (failure != METADATA_MIRROR_NO_FAILURE) {
+            found.any = true;
+            found.first_lasting = failure == METADATA_MIRROR_COPY_INTERRUPTED ? -1 : i;
         }
     }
-    return -1;
+    return found;
 }
 
 static struct metadata_mirror *enter(struct alter *a, int32_t state)
@@ -352,7 +357,7 @@ static enum err recopy(struct alter *a)
         const struct metadata_topic *topic =
             metadata_topic_by_name(a->in->image, request->topics[i]);
         if (topic == NULL || metadata_mirror_of_topic(a->in->image, topic->id) != a->mirror ||
-            decide_mirror_first_failed(a->in->image, topic->id) < 0) {
+            !decide_mirror_failures(a->in->image, topic->id).any) {
             return REFUSE(a, ERR_INVALID_REQUEST,
                           "Topic %.*s has no failed partition of this mirror.",
                           SLICE_ARG(request->topics[i]));
@@ -377,16 +382,15 @@ static struct metadata_mirror *begin_stop(struct alter *a, int32_t state)
 /* Adds a reason, and returns true, if the topic copies nothing until an operator acts. */
 static bool report_failure(struct alter *a, struct uuid topic_id)
 {
-    const struct metadata_topic *topic = metadata_topic_by_id(a->in->image, topic_id);
-    for (int32_t i = 0; i < topic->partition_count; i++) {
-        int32_t failure = metadata_mirrored_partition(a->in->image, topic_id, i).failure;
-        if (failure != METADATA_MIRROR_NO_FAILURE && failure != METADATA_MIRROR_COPY_INTERRUPTED) {
-            ADD_REASON(a, "Partition %.*s-%d has failed: %s.", SLICE_ARG(topic->name), i,
-                       metadata_mirror_failure_text(failure));
-            return true;
-        }
+    const struct metadata_image *image = a->in->image;
+    int32_t i = decide_mirror_failures(image, topic_id).first_lasting;
+    if (i >= 0) {
+        ADD_REASON(
+            a, "Partition %.*s-%d has failed: %s.",
+            SLICE_ARG(metadata_topic_by_id(image, topic_id)->name), i,
+            metadata_mirror_failure_text(metadata_mirrored_partition(image, topic_id, i).failure));
     }
-    return false;
+    return i >= 0;
 }
 
 /* A promotion that cannot end would leave both clusters read-only. */
@@ -427,7 +431,7 @@ static enum err check_complete(struct alter *a)
     for (const struct metadata_mirrored_topic *t;
          (t = metadata_mirrored_topic_next(&it, a->mirror->id)) != NULL; missing--) {
         struct slice name = metadata_topic_by_id(image, t->topic_id)->name;
-        bool is_whole = t->is_covered && decide_mirror_first_failed(image, t->topic_id) < 0;
+        bool is_whole = t->is_covered && !decide_mirror_failures(image, t->topic_id).any;
         if (!is_whole && !report_failure(a, t->topic_id)) {
             ADD_REASON(a, "The copy of topic %.*s is incomplete.", SLICE_ARG(name));
         }

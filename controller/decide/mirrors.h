@@ -32,7 +32,11 @@ enum err decide_mirror_try_topic(const struct decide_input *in,
 struct metadata_mirror *decide_mirror_version(const struct metadata_mirror *mirror, int32_t state,
                                               int64_t now_ms, struct decision *out);
 
-/* The first partition of the topic that has failed, or -1. */
-int32_t decide_mirror_first_failed(const struct metadata_image *image, struct uuid topic_id);
+struct decide_mirror_failures {
+    bool any;              /* partition of the topic has failed */
+    int32_t first_lasting; /* the first one that needs an operator, or -1 */
+};
+struct decide_mirror_failures decide_mirror_failures(const struct metadata_image *image,
+                                                     struct uuid topic_id);
 
 #endif

@@ -130,15 +130,9 @@ static enum err update_settings(struct commit *c, int8_t type, const TOPIC *from
 static bool must_start_over(const struct metadata_image *image, const struct metadata_topic *topic)
 {
     struct metadata_mirrored_topic record = metadata_mirrored_topic(image, topic->id);
-    bool is_interrupted = false;
-    for (int32_t i = 0; i < topic->partition_count; i++) {
-        int32_t failure = metadata_mirrored_partition(image, topic->id, i).failure;
-        if (failure != METADATA_MIRROR_NO_FAILURE && failure != METADATA_MIRROR_COPY_INTERRUPTED) {
-            return false;
-        }
-        is_interrupted |= failure == METADATA_MIRROR_COPY_INTERRUPTED;
-    }
-    return is_interrupted && !record.is_covered && record.complete_ms < 0;
+    struct decide_mirror_failures failures = decide_mirror_failures(image, topic->id);
+    return failures.any && failures.first_lasting < 0 && !record.is_covered &&
+           record.complete_ms < 0;
 }
 
 static enum err commit_topic(struct commit *c, const TOPIC *from, struct slice *why)
@@ -271,8 +265,7 @@ static enum err commit_acls(struct commit *c)
 
 /* ---- checkpoints and states ---- */
 
-/* Returns how many topics it covers. */
-static int32_t add_checkpoint(struct commit *c)
+static enum err commit_checkpoint(struct commit *c)
 {
     const struct wire_commit_mirror_request *request = c->request;
     const struct metadata_image *image = c->in->image;
@@ -285,7 +278,7 @@ static int32_t add_checkpoint(struct commit *c)
          (t = metadata_mirrored_topic_next(&it, c->mirror->id)) != NULL;) {
         struct metadata_mirrored_topic next = *t;
         next.is_covered = map_get(&c->seen, MAP_KEY(t->topic_id)) != NULL &&
-                          decide_mirror_first_failed(image, t->topic_id) < 0;
+                          !decide_mirror_failures(image, t->topic_id).any;
         next.complete_ms = t->is_covered ? metadata_mirror_checkpoint(image, c->mirror->id).time_ms
                                          : request->checkpoint_ms;
         covered += next.is_covered;
@@ -296,18 +289,10 @@ static int32_t add_checkpoint(struct commit *c)
     decision_add(c->out, METADATA_RECORD_MIRROR_CHECKPOINT)->mirror_checkpoint =
         (struct metadata_mirror_checkpoint){c->mirror->id, request->checkpoint_ms,
                                             request->topic_count};
-    return covered;
-}
-
-static enum err commit_checkpoint(struct commit *c)
-{
-    (void)add_checkpoint(c);
-    return ERR_NONE;
-}
-
-static enum err commit_last_checkpoint(struct commit *c)
-{
-    if (add_checkpoint(c) < c->request->topic_count) {
+    if (request->step != WIRE_MIRROR_LAST_CHECKPOINT) {
+        return ERR_NONE;
+    }
+    if (covered < request->topic_count) {
         return ERR_INVALID_UPDATE_VERSION; /* a topic has failed or was deleted meanwhile */
     }
     decide_mirror_version(c->mirror, METADATA_MIRROR_STOPPING, c->now_ms, c->out);
@@ -352,7 +337,7 @@ static const struct {
     [WIRE_MIRROR_ACLS] = {commit_acls, METADATA_MIRROR_MIRRORING, METADATA_MIRROR_PROMOTING},
     [WIRE_MIRROR_CHECKPOINT] = {commit_checkpoint, METADATA_MIRROR_MIRRORING,
                                 METADATA_MIRROR_PROMOTING},
-    [WIRE_MIRROR_LAST_CHECKPOINT] = {commit_last_checkpoint, METADATA_MIRROR_PROMOTING,
+    [WIRE_MIRROR_LAST_CHECKPOINT] = {commit_checkpoint, METADATA_MIRROR_PROMOTING,
                                      METADATA_MIRROR_PROMOTING},
     [WIRE_MIRROR_THAWED] = {commit_thawed, METADATA_MIRROR_MIRRORING, METADATA_MIRROR_PAUSED},
     [WIRE_MIRROR_STOPPED] = {commit_stopped, METADATA_MIRROR_STOPPING, METADATA_MIRROR_STOPPING},
