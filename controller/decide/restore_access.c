@@ -14,11 +14,8 @@ void decide_restore_warn(const struct decide_input *in, struct decision *out, st
 static void warn_of_acl(const struct decide_input *in, struct decision *out, const char *what,
                         const struct metadata_acl *acl)
 {
-    RESTORE_WARN(in, out, "%s: %s %.*s from host %.*s to %s on %s %s %.*s.", what,
-                 metadata_acl_permission_name(acl->permission), SLICE_ARG(acl->principal),
-                 SLICE_ARG(acl->host), metadata_acl_operation_name(acl->operation),
-                 metadata_acl_pattern_name(acl->pattern_type),
-                 metadata_acl_resource_name(acl->resource_type), SLICE_ARG(acl->resource_name));
+    struct slice text = metadata_acl_text(acl, in->arena);
+    RESTORE_WARN(in, out, "%s: %.*s.", what, SLICE_ARG(text));
 }
 
 /* Two patterns of the old name may give the same ACL, which the image keeps as twins. */

@@ -587,7 +587,7 @@ def a_restored_topic_is_no_weaker_than_it_was() -> None:
         wait_until_plan_says("sets default.replication.factor")
         at(cluster, *words, "--yes", status=FAILED)
         at(cluster, "config", "unset", "broker", "2", "cordoned.log.dirs")
-        wait_until_plan_says("gets an ACL of the old one: DENY User:bob")
+        wait_until_plan_says("gets an ACL of the old one: DENY READ for User:bob")
         at(cluster, *words, "--yes")
         cluster.settle()
         assert len(cluster.metadata("pay.copy").partitions[0].replicas) == 2

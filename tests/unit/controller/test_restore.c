@@ -543,7 +543,7 @@ START_TEST(an_earlier_backup_names_the_access_that_was_revoked_since)
     const struct wire_restore_archive_response *plan = decide(&w, request, backup);
     const char *const expected[] = {
         "user changed returns that was changed", "user removed returns that was removed",
-        "removed later: ALLOW User:revoked", "added later: DENY User:banned"};
+        "removed later: ALLOW READ for User:revoked", "added later: DENY READ for User:banned"};
     ck_assert_int_eq(plan->warnings_count, ARRAY_LEN(expected));
     for (size_t i = 0; i < ARRAY_LEN(expected); i++) {
         bool is_said = false;
