@@ -2,43 +2,24 @@
 #include "remote/archive_keys.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 struct remote_key remote_archive_prefix(struct uuid archive, enum remote_archive_kind kind)
 {
-    struct remote_key key;
-    snprintf(key.text, sizeof key.text, "%s/%s/", uuid_text(archive).text,
-             kind == REMOTE_CLAIM ? "owners" : "backups");
-    return key;
+    return remote_key_append((struct remote_key){""}, "%s/%s/", uuid_text(archive).text,
+                             kind == REMOTE_CLAIM ? "owners" : "backups");
 }
 
 struct remote_key remote_archive_key(const struct remote_archive_object *object)
 {
     struct remote_key key = remote_archive_prefix(object->archive, object->kind);
-    size_t len = strlen(key.text);
     if (object->kind == REMOTE_CLAIM) {
-        snprintf(key.text + len, sizeof key.text - len, "%" PRId32 "-%016" PRIx64 ".claim",
-                 object->generation, object->random);
-    } else {
-        snprintf(key.text + len, sizeof key.text - len,
-                 "%" PRId32 "-%" PRId64 "-%016" PRIx64 ".backup", object->generation,
-                 object->offset, object->random);
+        return remote_key_append(key, "%" PRId32 "-%016" PRIx64 ".claim", object->generation,
+                                 object->random);
     }
-    return key;
-}
-
-/* Steps over a number and the '-' behind it. Negative: there is none. */
-static int64_t take_number(const char **at)
-{
-    char *end;
-    long long value = strtoll(*at, &end, 10);
-    if (*end != '-') {
-        return -1;
-    }
-    *at = end + 1;
-    return value;
+    return remote_key_append(key, "%" PRId32 "-%" PRId64 "-%016" PRIx64 ".backup",
+                             object->generation, object->offset, object->random);
 }
 
 bool remote_archive_key_parse(const char *text, struct remote_archive_object *out)
@@ -50,10 +31,10 @@ bool remote_archive_key_parse(const char *text, struct remote_archive_object *ou
     }
     at++;
     out->kind = strstr(at, ".claim") != NULL ? REMOTE_CLAIM : REMOTE_BACKUP;
-    int64_t generation = take_number(&at);
-    out->offset = out->kind == REMOTE_CLAIM ? 0 : take_number(&at);
     /* The highest number is left out, so that there is always a next generation. */
-    if (generation <= 0 || generation >= INT32_MAX || out->offset < 0) {
+    int64_t generation = remote_key_take_number(&at, '-', INT32_MAX - 1);
+    out->offset = out->kind == REMOTE_CLAIM ? 0 : remote_key_take_number(&at, '-', INT64_MAX);
+    if (generation <= 0 || out->offset < 0) {
         return false;
     }
     out->generation = (int32_t)generation;
@@ -75,18 +56,12 @@ int remote_archive_object_cmp(const struct remote_archive_object *a,
 
 struct remote_key remote_broker_probe_key(struct uuid archive, int32_t broker_id)
 {
-    struct remote_key key = remote_topics_prefix(archive);
-    size_t len = strlen(key.text);
-    snprintf(key.text + len, sizeof key.text - len, "broker-%" PRId32 ".probe", broker_id);
-    return key;
+    return remote_key_append(remote_topics_prefix(archive), "broker-%" PRId32 ".probe", broker_id);
 }
 
 struct remote_key remote_controller_probe_key(struct uuid archive)
 {
-    struct remote_key key = remote_archive_prefix(archive, REMOTE_BACKUP);
-    size_t len = strlen(key.text);
-    snprintf(key.text + len, sizeof key.text - len, "controller.probe");
-    return key;
+    return remote_key_append(remote_archive_prefix(archive, REMOTE_BACKUP), "controller.probe");
 }
 
 bool remote_key_is_probe(const char *text)

@@ -2,7 +2,6 @@
 #include "remote/garbage.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "remote/frame.h"
@@ -23,42 +22,31 @@ enum remote_verdict remote_judge_unused(const struct remote_partition *partition
 
 /* ---- the keys of notes ---- */
 
-static struct remote_key below(struct remote_key key, const char *name)
-{
-    size_t len = strlen(key.text);
-    snprintf(key.text + len, sizeof key.text - len, "%s/", name);
-    return key;
-}
-
 struct remote_key remote_notes_prefix(struct uuid archive)
 {
-    return below(below((struct remote_key){""}, uuid_text(archive).text), "garbage");
+    return remote_key_append((struct remote_key){""}, "%s/garbage/", uuid_text(archive).text);
 }
 
 struct remote_key remote_purge_notes_prefix(struct uuid archive)
 {
-    return below(remote_notes_prefix(archive), "topics");
+    return remote_key_append(remote_notes_prefix(archive), "topics/");
 }
 
 struct remote_key remote_topic_notes_prefix(struct uuid archive, struct uuid topic_id)
 {
-    return below(remote_notes_prefix(archive), uuid_text(topic_id).text);
+    return remote_key_append(remote_notes_prefix(archive), "%s/", uuid_text(topic_id).text);
 }
 
 struct remote_key remote_partition_notes_prefix(const struct remote_partition *partition)
 {
-    char index[16];
-    snprintf(index, sizeof index, "%" PRId32, partition->index);
-    return below(remote_topic_notes_prefix(partition->archive, partition->topic_id), index);
+    return remote_key_append(remote_topic_notes_prefix(partition->archive, partition->topic_id),
+                             "%" PRId32 "/", partition->index);
 }
 
 struct remote_key remote_note_key(struct remote_key prefix, const struct remote_note *note)
 {
-    size_t len = strlen(prefix.text);
-    snprintf(prefix.text + len, sizeof prefix.text - len,
-             "%" PRId32 "-%" PRId64 "-%" PRId64 "-%08" PRIx32 ".note", note->generation,
-             note->history, note->offset, note->random);
-    return prefix;
+    return remote_key_append(prefix, "%" PRId32 "-%" PRId64 "-%" PRId64 "-%08" PRIx32 ".note",
+                             note->generation, note->history, note->offset, note->random);
 }
 
 bool remote_note_key_parse(const char *key, struct remote_note *out)
@@ -70,12 +58,10 @@ bool remote_note_key_parse(const char *key, struct remote_note *out)
     const char *at = ++name;
     int64_t numbers[3];
     for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
-        char *end;
-        numbers[i] = strtoll(at, &end, 10);
-        if (*end != '-' || numbers[i] < 0) {
+        numbers[i] = remote_key_take_number(&at, '-', INT64_MAX);
+        if (numbers[i] < 0) {
             return false;
         }
-        at = end + 1;
     }
     *out = (struct remote_note){(int32_t)numbers[0], numbers[1], numbers[2],
                                 (uint32_t)strtoul(at, NULL, 16)};

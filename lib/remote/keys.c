@@ -2,6 +2,7 @@
 #include "remote/keys.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,50 +14,49 @@ static const char *const SUFFIXES[] = {[REMOTE_SEGMENT] = ".segment",
 
 #define TOPICS "/topics/"
 
+struct remote_key remote_key_append(struct remote_key key, const char *format, ...)
+{
+    size_t len = strlen(key.text);
+    va_list args;
+    va_start(args, format);
+    int added = vsnprintf(key.text + len, sizeof key.text - len, format, args);
+    va_end(args);
+    ASSERT(added >= 0);
+    return key;
+}
+
+int64_t remote_key_take_number(const char **at, char separator, int64_t max)
+{
+    char *end;
+    long long value = strtoll(*at, &end, 10);
+    if (*end != separator || value > max) {
+        return -1;
+    }
+    *at = end + 1;
+    return value;
+}
+
 struct remote_key remote_topics_prefix(struct uuid archive)
 {
-    struct remote_key key;
-    snprintf(key.text, sizeof key.text, "%s" TOPICS, uuid_text(archive).text);
-    return key;
+    return remote_key_append((struct remote_key){""}, "%s" TOPICS, uuid_text(archive).text);
 }
 
 struct remote_key remote_topic_prefix(struct uuid archive, struct uuid topic_id)
 {
-    struct remote_key key = remote_topics_prefix(archive);
-    size_t len = strlen(key.text);
-    snprintf(key.text + len, sizeof key.text - len, "%s/", uuid_text(topic_id).text);
-    return key;
+    return remote_key_append(remote_topics_prefix(archive), "%s/", uuid_text(topic_id).text);
 }
 
 struct remote_key remote_partition_prefix(const struct remote_partition *partition)
 {
-    struct remote_key key = remote_topic_prefix(partition->archive, partition->topic_id);
-    size_t len = strlen(key.text);
-    snprintf(key.text + len, sizeof key.text - len, "%" PRId32 "/", partition->index);
-    return key;
+    return remote_key_append(remote_topic_prefix(partition->archive, partition->topic_id),
+                             "%" PRId32 "/", partition->index);
 }
 
 struct remote_key remote_key(const struct remote_object *object)
 {
-    struct remote_key key = remote_partition_prefix(&object->partition);
-    size_t len = strlen(key.text);
-    snprintf(key.text + len, sizeof key.text - len, "%" PRId32 "-%" PRId32 "-%016" PRIx64 "%s",
-             object->id.generation, object->id.leader_epoch, object->id.random,
-             SUFFIXES[object->kind]);
-    return key;
-}
-
-/* Steps over a number and the character behind it. */
-static bool take_number(const char **at, char separator, int32_t *out)
-{
-    char *end;
-    long long value = strtoll(*at, &end, 10);
-    if (*end != separator || value < 0 || value > INT32_MAX) {
-        return false;
-    }
-    *out = (int32_t)value;
-    *at = end + 1;
-    return true;
+    return remote_key_append(remote_partition_prefix(&object->partition),
+                             "%" PRId32 "-%" PRId32 "-%016" PRIx64 "%s", object->id.generation,
+                             object->id.leader_epoch, object->id.random, SUFFIXES[object->kind]);
 }
 
 bool remote_key_parse(const char *text, struct remote_object *out)
@@ -68,12 +68,15 @@ bool remote_key_parse(const char *text, struct remote_object *out)
         return false;
     }
     const char *at = text + topic_at + UUID_TEXT_LEN + 1;
-    if (!take_number(&at, '/', &out->partition.index) ||
-        !take_number(&at, '-', &out->id.generation) ||
-        !take_number(&at, '-', &out->id.leader_epoch) || out->id.generation == 0) {
+    int64_t index = remote_key_take_number(&at, '/', INT32_MAX);
+    int64_t generation = remote_key_take_number(&at, '-', INT32_MAX);
+    int64_t epoch = remote_key_take_number(&at, '-', INT32_MAX);
+    if (index < 0 || generation <= 0 || epoch < 0) {
         return false;
     }
-    out->id.random = strtoull(at, NULL, 16);
+    out->partition.index = (int32_t)index;
+    out->id =
+        (struct metadata_object_id){(int32_t)generation, (int32_t)epoch, strtoull(at, NULL, 16)};
     for (size_t kind = 0; kind < ARRAY_LEN(SUFFIXES); kind++) {
         out->kind = (enum remote_kind)kind;
         if (strcmp(remote_key(out).text, text) == 0) {

@@ -28,6 +28,14 @@ struct remote_key {
     char text[128];
 };
 
+/* The key with that text at its end. */
+struct remote_key remote_key_append(struct remote_key key, const char *format, ...)
+    PRINTF_LIKE(2, 3);
+
+/* Steps over a number of a key, and the separator behind it. Negative: there is none up to `max`.
+ */
+int64_t remote_key_take_number(const char **at, char separator, int64_t max);
+
 struct remote_key remote_key(const struct remote_object *object);
 
 /* False unless remote_key() gives exactly this text. */
