@@ -76,7 +76,7 @@ static void read_headers(struct catalog *c)
 static void on_series_listed(struct archive_task *task)
 {
     struct catalog *c = catalog_of(task);
-    c->backups = archive_listed(task, REMOTE_BACKUP);
+    c->backups = task->found;
     c->out->backups = wire_new_array(&wire_msg_describe_archives_response_backups, c->call.arena,
                                      (int32_t)c->backups.count);
     c->out->backups_count = 0;
@@ -125,23 +125,21 @@ static void on_header(struct archive_task *task)
 
 static void on_backups(struct archive_task *task)
 {
-    catalog_of(task)->backups = archive_listed(task, REMOTE_BACKUP);
+    catalog_of(task)->backups = task->found;
     next_backup(task);
 }
 
 static void on_claims(struct archive_task *task)
 {
     struct catalog *c = catalog_of(task);
-    struct archive_objects claims = archive_listed(task, REMOTE_CLAIM);
-    if (claims.count == 0) {
+    if (task->found.count == 0) {
         next_archive(task);
         return;
     }
     c->out->archives_count++;
-    current(c)->archive_id = claims.items[0].archive;
-    current(c)->generation = claims.items[0].generation;
-    archive_list(task, remote_archive_prefix(claims.items[0].archive, REMOTE_BACKUP), false,
-                 on_backups);
+    current(c)->archive_id = task->found.items[0].archive;
+    current(c)->generation = task->generation;
+    archive_find(task, current(c)->archive_id, REMOTE_BACKUP, on_backups);
 }
 
 static void next_archive(struct archive_task *task)
@@ -151,8 +149,7 @@ static void next_archive(struct archive_task *task)
         archive_task_finish(task);
         return;
     }
-    archive_list(task, remote_archive_prefix(c->ids[--c->ids_count], REMOTE_CLAIM), false,
-                 on_claims);
+    archive_find(task, c->ids[--c->ids_count], REMOTE_CLAIM, on_claims);
 }
 
 static void on_prefixes(struct archive_task *task)
@@ -177,7 +174,7 @@ static void begin(struct archive_task *task)
     if (uuid_is_zero(id)) {
         archive_list(task, (struct remote_key){""}, true, on_prefixes);
     } else {
-        archive_list(task, remote_archive_prefix(id, REMOTE_BACKUP), false, on_series_listed);
+        archive_find(task, id, REMOTE_BACKUP, on_series_listed);
     }
 }
 

@@ -252,8 +252,7 @@ static void forget_expired(struct archive_task *task)
 static void on_claims_listed(struct archive_task *task)
 {
     struct purge *p = purge_of(task);
-    struct archive_objects claims = archive_listed(task, REMOTE_CLAIM);
-    if (claims.count == 0 || claims.items[0].generation == p->archive.generation) {
+    if (task->found.count == 0 || task->generation == p->archive.generation) {
         p->prefixes = ARENA_ARRAY(&task->arena, 4, struct remote_key);
         p->prefixes[p->count++] = remote_archive_prefix(p->archive.id, REMOTE_CLAIM);
         p->prefixes[p->count++] = remote_archive_prefix(p->archive.id, REMOTE_BACKUP);
@@ -265,8 +264,7 @@ static void on_claims_listed(struct archive_task *task)
 
 static void list_claims(struct archive_task *task)
 {
-    archive_list(task, remote_archive_prefix(purge_of(task)->archive.id, REMOTE_CLAIM), false,
-                 on_claims_listed);
+    archive_find(task, purge_of(task)->archive.id, REMOTE_CLAIM, on_claims_listed);
 }
 
 /* ---- calls ---- */

@@ -161,7 +161,7 @@ static void verify_all(struct archive_task *task)
 static void on_backups_listed(struct archive_task *task)
 {
     struct repair *r = repair_of(task);
-    struct archive_objects backups = archive_listed(task, REMOTE_BACKUP);
+    struct archive_objects backups = task->found;
     for (size_t i = 0; i < backups.count; i++) {
         if (backups.items[i].generation == r->archive.generation) {
             r->out->highest_backup = max_i64(r->out->highest_backup, backups.items[i].offset);
@@ -172,15 +172,13 @@ static void on_backups_listed(struct archive_task *task)
 
 static void list_backups(struct archive_task *task)
 {
-    archive_list(task, remote_archive_prefix(repair_of(task)->archive.id, REMOTE_BACKUP), false,
-                 on_backups_listed);
+    archive_find(task, repair_of(task)->archive.id, REMOTE_BACKUP, on_backups_listed);
 }
 
 static void on_claims_listed(struct archive_task *task)
 {
     struct repair *r = repair_of(task);
-    struct archive_objects claims = archive_listed(task, REMOTE_CLAIM);
-    bool is_missing = claims.count == 0 || claims.items[0].generation < r->archive.generation;
+    bool is_missing = task->generation < r->archive.generation;
     bool releases = r->request->action == WIRE_REPAIR_RELEASE;
     if (is_missing && releases && r->archive.hold != METADATA_HOLD_NONE) {
         struct remote_archive_object claim = {r->archive.id, REMOTE_CLAIM, r->archive.generation,
@@ -212,8 +210,7 @@ static void begin(struct archive_task *task)
     if (r->request->action == WIRE_REPAIR_VERIFY) {
         verify_all(task);
     } else {
-        archive_list(task, remote_archive_prefix(r->archive.id, REMOTE_CLAIM), false,
-                     on_claims_listed);
+        archive_find(task, r->archive.id, REMOTE_CLAIM, on_claims_listed);
     }
 }
 

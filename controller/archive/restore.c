@@ -126,7 +126,7 @@ static void copy_segments(struct archive_task *task)
 static void on_claim_listed(struct archive_task *task)
 {
     struct restore *r = restore_of(task);
-    struct archive_objects claims = archive_listed(task, REMOTE_CLAIM);
+    struct archive_objects claims = task->found;
     if (claims.count == 0 || claims.items[0].random != r->claim.random ||
         (claims.count > 1 && claims.items[1].generation == r->claim.generation)) {
         archive_task_fail(task, ERR_INVALID_REQUEST,
@@ -140,8 +140,7 @@ static void on_claim_listed(struct archive_task *task)
 
 static void on_claimed(struct archive_task *task)
 {
-    archive_list(task, remote_archive_prefix(restore_of(task)->claim.archive, REMOTE_CLAIM), false,
-                 on_claim_listed);
+    archive_find(task, restore_of(task)->claim.archive, REMOTE_CLAIM, on_claim_listed);
 }
 
 /* The response may be lost, and the next one says only that the archive is restored. */
@@ -201,9 +200,7 @@ static void decide_check(struct archive_task *task, const struct decide_input *i
 static void on_claims_listed(struct archive_task *task)
 {
     struct restore *r = restore_of(task);
-    struct archive_objects claims = archive_listed(task, REMOTE_CLAIM);
-    int32_t highest = (int32_t)max_i64(claims.count == 0 ? 0 : claims.items[0].generation,
-                                       r->candidates.items[0].generation);
+    int32_t highest = (int32_t)max_i64(task->generation, r->candidates.items[0].generation);
     r->claim = (struct remote_archive_object){r->request->archive_id, REMOTE_CLAIM, highest + 1,
                                               .random = prng_next(&r->owner->prng)};
     r->backup.generation = r->claim.generation;
@@ -220,8 +217,7 @@ static void use_findings(struct archive_task *task)
     } else if (r->has_claimed || is_of_topic(r)) {
         archive_submit(task, METADATA_EVENT_ARCHIVE_CLAIMED, decide_check, on_checked);
     } else {
-        archive_list(task, remote_archive_prefix(r->request->archive_id, REMOTE_CLAIM), false,
-                     on_claims_listed);
+        archive_find(task, r->request->archive_id, REMOTE_CLAIM, on_claims_listed);
     }
 }
 
@@ -265,9 +261,7 @@ static void verify(struct restore *r)
 static void on_own_claims_listed(struct archive_task *task)
 {
     struct restore *r = restore_of(task);
-    struct archive_objects claims = archive_listed(task, REMOTE_CLAIM);
-    if (claims.count == 0 ||
-        claims.items[0].generation < metadata_archive(r->backup.image)->generation) {
+    if (task->generation < metadata_archive(r->backup.image)->generation) {
         archive_task_fail(task, ERR_INVALID_REQUEST,
                           "The active controller's store lacks the cluster's claim.");
     } else {
@@ -288,8 +282,7 @@ static void verify_topic(struct restore *r)
         return;
     }
     r->backup.topic_id = topic->record.topic_id;
-    archive_list(task, remote_archive_prefix(r->owner->id, REMOTE_CLAIM), false,
-                 on_own_claims_listed);
+    archive_find(task, r->owner->id, REMOTE_CLAIM, on_own_claims_listed);
 }
 
 /* ---- reading ---- */
@@ -415,7 +408,7 @@ static void on_backups_listed(struct archive_task *task)
 {
     struct restore *r = restore_of(task);
     struct slice wanted = r->request->backup;
-    r->candidates = archive_listed(task, REMOTE_BACKUP);
+    r->candidates = task->found;
     r->backup.skipped = 0;
     r->at = 0;
     while (wanted.len > 0 && r->at < r->candidates.count &&
@@ -438,7 +431,7 @@ static void list_backups(struct archive_task *task)
         return;
     }
     struct uuid archive = is_copy(r) ? r->owner->id : r->request->archive_id;
-    archive_list(task, remote_archive_prefix(archive, REMOTE_BACKUP), false, on_backups_listed);
+    archive_find(task, archive, REMOTE_BACKUP, on_backups_listed);
 }
 
 /* ---- life ---- */

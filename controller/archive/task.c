@@ -236,16 +236,27 @@ static int newest_first(const void *a, const void *b)
     return remote_archive_object_cmp(b, a);
 }
 
-struct archive_objects archive_listed(struct archive_task *task, enum remote_archive_kind kind)
+static void on_found(struct archive_task *task)
 {
     struct archive_objects found = {
         ARENA_ARRAY(&task->arena, task->count + 1, struct remote_archive_object), 0};
     for (size_t i = 0; i < task->count; i++) {
         struct remote_archive_object *next = &found.items[found.count];
-        found.count += remote_archive_key_parse(task->entries[i].key, next) && next->kind == kind;
+        found.count +=
+            remote_archive_key_parse(task->entries[i].key, next) && next->kind == task->kind;
     }
     qsort(found.items, found.count, sizeof *found.items, newest_first);
-    return found;
+    task->found = found;
+    task->generation = found.count == 0 ? 0 : found.items[0].generation;
+    task->after_find(task);
+}
+
+void archive_find(struct archive_task *task, struct uuid archive, enum remote_archive_kind kind,
+                  archive_step *next)
+{
+    task->kind = kind;
+    task->after_find = next;
+    archive_list(task, remote_archive_prefix(archive, kind), false, on_found);
 }
 
 struct slice archive_backup_name(const struct remote_archive_object *backup, struct arena *arena)

@@ -24,6 +24,11 @@ struct archive_runner {
     struct list tasks;
 };
 
+struct archive_objects {
+    struct remote_archive_object *items;
+    size_t count;
+};
+
 struct archive_task {
     struct arena arena; /* freed after `ended` */
 
@@ -33,6 +38,8 @@ struct archive_task {
     struct objects_entry *entries; /* valid until the next listing */
     size_t count;
     const char *next_page;
+    struct archive_objects found; /* newest first; in the task's arena */
+    int32_t generation;           /* the highest of those; 0: there is none */
 
     /* Private. */
     struct archive_runner *runner;
@@ -40,6 +47,8 @@ struct archive_task {
     void (*ended)(struct archive_task *task, enum err e, const char *why);
     archive_step *next;
     archive_step *work;
+    archive_step *after_find;
+    enum remote_archive_kind kind; /* that is to be found */
     archive_decide *decide;
     struct objects_op *request;
     struct objects_probe probe;
@@ -97,12 +106,9 @@ void archive_list(struct archive_task *task, struct remote_key prefix, bool shal
 void archive_list_page(struct archive_task *task, struct remote_key prefix, bool first,
                        archive_step *next);
 
-/* The objects of this kind in the task's last listing, newest first; in the task's arena. */
-struct archive_objects {
-    struct remote_archive_object *items;
-    size_t count;
-};
-struct archive_objects archive_listed(struct archive_task *task, enum remote_archive_kind kind);
+/* The claims or the backups of an archive, to task->found and task->generation. */
+void archive_find(struct archive_task *task, struct uuid archive, enum remote_archive_kind kind,
+                  archive_step *next);
 
 /* What an operator calls a backup. */
 struct slice archive_backup_name(const struct remote_archive_object *backup, struct arena *arena);
