@@ -21,6 +21,7 @@ void *survey_call(struct mirror_survey *s, int32_t node, int16_t api, void *abou
         {.api = WIRE_API_OFFSET_FOR_LEADER_EPOCH, .version_min = 2, .version_max = 4},
         {.api = WIRE_API_DESCRIBE_ACLS, .version_min = 1, .version_max = 3},
         {.api = WIRE_API_DESCRIBE_CONFIGS, .version_min = 2, .version_max = 4},
+        {.api = WIRE_API_LIST_CONFIG_RESOURCES, .version_min = 1, .version_max = 1},
     };
     struct mirror_call call = {.api = api};
     for (size_t i = 0; i < ARRAY_LEN(ranges); i++) {
@@ -279,6 +280,7 @@ static const struct survey_step *const steps[] = {
     &survey_high_watermarks,
     &survey_log_ends,
     &survey_log_ends_without_epochs,
+    &survey_configured_groups,
     &survey_settings,
     &acls,
     &users,
@@ -297,8 +299,9 @@ void mirror_survey_take(struct mirror_survey *survey, const struct mirror_call *
     } else if (result->error == ERR_NONE || step == &freeze) {
         step->take(survey, call, result);
     } else if (result->error != ERR_UNSUPPORTED ||
-               call->api != WIRE_API_DESCRIBE_SHARE_GROUP_OFFSETS) {
-        /* An expected share group may be one of ours, and the source may have none at all. */
+               (call->api != WIRE_API_DESCRIBE_SHARE_GROUP_OFFSETS &&
+                call->api != WIRE_API_LIST_CONFIG_RESOURCES)) {
+        /* Kafka has those two since 4.1. An expected share group may be one of ours. */
         mirror_note(&survey->flaw, "%s", result->problem);
     }
     for (survey->calls.open--; survey->calls.open == 0 && !survey->is_done;) {

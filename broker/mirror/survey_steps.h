@@ -23,6 +23,7 @@ extern const struct survey_step survey_log_starts;
 extern const struct survey_step survey_high_watermarks;
 extern const struct survey_step survey_log_ends;
 extern const struct survey_step survey_log_ends_without_epochs;
+extern const struct survey_step survey_configured_groups;
 extern const struct survey_step survey_settings;
 extern const struct survey_step survey_fetches;
 
