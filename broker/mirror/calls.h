@@ -35,18 +35,9 @@ struct mirror_calls {
     size_t open; /* sent or not */
 };
 
-/* For the machine. Returns the request, with its defaults. */
-static inline void *mirror_calls_add(struct mirror_calls *calls, struct mirror_call call,
-                                     struct arena *arena)
-{
-    void *request = wire_new(wire_request(call.api), arena);
-    call.request = request;
-    call.next = calls->unsent;
-    calls->unsent = ARENA_NEW(arena, struct mirror_call);
-    *calls->unsent = call;
-    calls->open++;
-    return request;
-}
+/* For the machine. Returns the request, with its defaults. The call gets the versions that
+ * Kafka 2.1 to 4.4 have, which the machine may then change. */
+void *mirror_calls_add(struct mirror_calls *calls, struct mirror_call call, struct arena *arena);
 
 /* For the driver, after each event, until it returns NULL. */
 static inline struct mirror_call *mirror_calls_take(struct mirror_calls *calls)

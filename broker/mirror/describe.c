@@ -100,21 +100,14 @@ static void add_metadata(const struct metadata_image *image, const struct metada
 
 /* ---- the progress ---- */
 
-/* NULL: the source could not be read. */
-static const struct mirror_survey *complete_survey(const struct mirror_coordinator *c)
-{
-    return c->latest != NULL && !mirror_has_problem(&c->latest->flaw) ? c->latest : NULL;
-}
-
 /* Of a topic that the checkpoint no longer waits for, or that the source has stopped showing. */
 static struct slice problem_of(const struct mirror_coordinator *c, const struct mirror_topic *t,
                                struct arena *arena)
 {
-    const struct mirror_survey *survey = complete_survey(c);
+    const struct mirror_survey *survey = mirror_newest_survey(c->latest, NULL);
     struct mirror_problem why = {0};
     if (survey != NULL && t->failed < 0 && c->view->mirror->state < METADATA_MIRROR_STOPPING &&
-        ((t->wait.is_overdue && !t->record->is_covered) ||
-         mirror_survey_source_of(survey, c->view->image, t->topic) == NULL)) {
+        ((t->wait.is_overdue && !t->record->is_covered) || mirror_source_of(survey, t) == NULL)) {
         (void)mirror_judge_topic(c->view, t, survey, &why);
     }
     return mirror_problem_dup(&why, arena);
@@ -141,8 +134,7 @@ static void add_progress(const struct mirror_coordinator *c, struct slice group,
     if (t == NULL || !uuid_eq(t->topic->id, out->topic_id)) {
         return;
     }
-    const struct mirror_source_topic *theirs =
-        c->latest == NULL ? NULL : mirror_survey_source_of(c->latest, c->view->image, t->topic);
+    const struct mirror_source_topic *theirs = mirror_source_of(c->latest, t);
     out->problem = problem_of(c, t, arena);
     out->is_at_source = c->latest != NULL && map_get(&c->latest->topics, out->name) != NULL;
     for (int32_t i = 0; i < out->partitions_count; i++) {

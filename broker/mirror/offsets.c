@@ -38,8 +38,7 @@ int64_t mirror_source_start(const struct mirror_view *view, const struct mirror_
                             const struct mirror_offset *floor, struct slice topic, int32_t index)
 {
     const struct mirror_topic *t = map_get(&view->topics, topic);
-    const struct mirror_source_topic *theirs =
-        survey == NULL || t == NULL ? NULL : mirror_survey_source_of(survey, view->image, t->topic);
+    const struct mirror_source_topic *theirs = mirror_source_of(survey, t);
     bool is_surveyed = theirs != NULL && index < theirs->partition_count;
     int64_t stored = 0;
     if (floor != NULL) {
@@ -137,8 +136,7 @@ static bool is_lacking(const struct mirror_view *view, const struct mirror_surve
     if (theirs == NULL || !theirs->is_read || t == NULL || mirror_has_problem(&survey->flaw)) {
         return false;
     }
-    const struct mirror_source_topic *shown =
-        mirror_survey_source_of(survey, view->image, t->topic);
+    const struct mirror_source_topic *shown = mirror_source_of(survey, t);
     bool lacks =
         t->is_reached && shown != NULL && shown->flaw == NULL && in_survey(survey, g, &o) == NULL;
     for (o.partition = 0; lacks && g->is_share && o.partition < t->topic->partition_count;

@@ -9,7 +9,6 @@
 #define BROKER_MIRROR_OFFSETS_H
 
 #include "broker/mirror/survey.h"
-#include "broker/mirror/view.h"
 
 /* A topic's last stable offsets before a survey began; in its `floors`. */
 struct mirror_floors {

@@ -5,7 +5,7 @@
 #include "metadata/mirror_reverse.h"
 #include "metadata/settings/rows.h"
 
-enum { FETCH_VERSION = 10, FETCH_WAIT_MS = 5000 /* the batch may be in an object store */ };
+enum { FETCH_WAIT_MS = 5000 /* the batch may be in an object store */ };
 
 struct trial {
     const struct wire_mirror_log *log;
@@ -76,11 +76,7 @@ static bool is_compacted(const struct mirror_source_topic *topic)
 /* One partition at a time, because only the first batch of a response is sure to come whole. */
 static void fetch(struct mirror_probe *probe, struct trial *t)
 {
-    struct mirror_call call = {.node = t->copy.source.leader,
-                               .api = WIRE_API_FETCH,
-                               .version_min = FETCH_VERSION,
-                               .version_max = FETCH_VERSION,
-                               .about = t};
+    struct mirror_call call = {.node = t->copy.source.leader, .api = WIRE_API_FETCH, .about = t};
     struct mirror_asked asked = {.topic = t->log->topic,
                                  .partition = t->log->partition,
                                  .leader_epoch = t->copy.source.epoch};

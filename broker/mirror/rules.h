@@ -4,7 +4,6 @@
 #define BROKER_MIRROR_RULES_H
 
 #include "broker/mirror/survey.h"
-#include "broker/mirror/view.h"
 
 /* Has our topic the partitions and the settings of the source's? */
 bool mirror_topic_is_current(const struct metadata_image *image, const struct metadata_topic *ours,

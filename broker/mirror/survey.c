@@ -10,26 +10,8 @@ enum { TOPICS, EXCLUDED_TOPICS, GROUPS, EXCLUDED_GROUPS };
 
 void *survey_call(struct mirror_survey *s, int32_t node, int16_t api, void *about)
 {
-    static const struct mirror_call ranges[] = {
-        {.api = WIRE_API_FETCH, .version_min = 10, .version_max = 10},
-        {.api = WIRE_API_LIST_OFFSETS, .version_min = 4, .version_max = 5},
-        {.api = WIRE_API_METADATA, .version_min = 7, .version_max = 12},
-        {.api = WIRE_API_OFFSET_FETCH, .version_min = 5, .version_max = 7},
-        {.api = WIRE_API_FIND_COORDINATOR, .version_min = 2, .version_max = 3},
-        {.api = WIRE_API_DESCRIBE_GROUPS, .version_min = 2, .version_max = 5},
-        {.api = WIRE_API_LIST_GROUPS, .version_min = 2, .version_max = 5},
-        {.api = WIRE_API_OFFSET_FOR_LEADER_EPOCH, .version_min = 2, .version_max = 4},
-        {.api = WIRE_API_DESCRIBE_ACLS, .version_min = 1, .version_max = 3},
-        {.api = WIRE_API_DESCRIBE_CONFIGS, .version_min = 2, .version_max = 4},
-        {.api = WIRE_API_LIST_CONFIG_RESOURCES, .version_min = 1, .version_max = 1},
-    };
-    struct mirror_call call = {.api = api};
-    for (size_t i = 0; i < ARRAY_LEN(ranges); i++) {
-        call = ranges[i].api == api ? ranges[i] : call;
-    }
-    call.node = node;
-    call.about = about;
-    return mirror_calls_add(&s->calls, call, &s->arena);
+    return mirror_calls_add(
+        &s->calls, (struct mirror_call){.node = node, .api = api, .about = about}, &s->arena);
 }
 
 void mirror_survey_add_difference(struct mirror_survey *survey, struct slice topic,
@@ -95,12 +77,14 @@ bool mirror_survey_selects_group(const struct mirror_survey *survey, struct slic
            match(survey, GROUPS, id) == METADATA_MATCH_YES;
 }
 
-const struct mirror_source_topic *mirror_survey_source_of(const struct mirror_survey *survey,
-                                                          const struct metadata_image *image,
-                                                          const struct metadata_topic *topic)
+const struct mirror_source_topic *mirror_source_of(const struct mirror_survey *survey,
+                                                   const struct mirror_topic *t)
 {
-    const struct mirror_source_topic *theirs = map_get(&survey->topics, topic->name);
-    struct uuid id = metadata_mirrored_topic(image, topic->id).source_topic_id;
+    if (survey == NULL || t == NULL) {
+        return NULL;
+    }
+    const struct mirror_source_topic *theirs = map_get(&survey->topics, t->topic->name);
+    struct uuid id = t->record->source_topic_id;
     bool is_same =
         theirs != NULL && (uuid_is_zero(id) || uuid_is_zero(theirs->id) || uuid_eq(id, theirs->id));
     return is_same ? theirs : NULL;

@@ -27,7 +27,7 @@ extern const struct survey_step survey_configured_groups;
 extern const struct survey_step survey_settings;
 extern const struct survey_step survey_fetches;
 
-/* Adds a call in a version that Kafka 2.1 to 4.4 have, and returns its request. */
+/* Adds a call, and returns its request. */
 void *survey_call(struct mirror_survey *s, int32_t node, int16_t api, void *about);
 
 /* A topic that is mirrored stays selected, whatever the patterns say. */

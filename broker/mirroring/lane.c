@@ -180,12 +180,9 @@ static const struct metadata_topic *topic_named(const struct lane *lane, struct 
 
 /* ---- calls ---- */
 
-static void *add_call(struct lane *lane, int16_t api, int16_t version_min, int16_t version_max)
+static void *add_call(struct lane *lane, int16_t api)
 {
-    struct mirror_call call = {.node = lane->broker_id,
-                               .api = api,
-                               .version_min = version_min,
-                               .version_max = version_max};
+    struct mirror_call call = {.node = lane->broker_id, .api = api};
     return mirror_calls_add(&lane->calls, call, &lane->arena);
 }
 
@@ -292,9 +289,9 @@ static void on_checked(void *arg, const struct mirror_call *call,
 
 static void check(struct lane *lane)
 {
-    struct wire_list_offsets_request *starts = add_call(lane, WIRE_API_LIST_OFFSETS, 4, 5);
+    struct wire_list_offsets_request *starts = add_call(lane, WIRE_API_LIST_OFFSETS);
     struct wire_offset_for_leader_epoch_request *ends =
-        add_call(lane, WIRE_API_OFFSET_FOR_LEADER_EPOCH, 2, 4);
+        add_call(lane, WIRE_API_OFFSET_FOR_LEADER_EPOCH);
     LIST_EACH(node, &lane->joined)
     {
         struct mirrored_partition *p = LIST_ENTRY(node, struct mirrored_partition, in_lane);
@@ -498,7 +495,7 @@ static void name_partition(struct lane *lane, struct mirrored_partition *p,
 
 static void fetch(struct lane *lane)
 {
-    struct wire_fetch_request *request = add_call(lane, WIRE_API_FETCH, FETCH_BY_NAME, FETCH_BY_ID);
+    struct wire_fetch_request *request = add_call(lane, WIRE_API_FETCH);
     if (lane->has_lost_member || wire_fetch_session_is_full(lane->session)) {
         begin_session(lane);
     }

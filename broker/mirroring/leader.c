@@ -187,8 +187,7 @@ static void look_up(struct mirror_host *host, bool all)
     struct mirror_calls calls = {0};
     struct map named = {0};
     arena_reset(&host->lookup);
-    struct mirror_call call = {
-        .node = MIRROR_ANY_BROKER, .api = WIRE_API_METADATA, .version_min = 7, .version_max = 12};
+    struct mirror_call call = {.node = MIRROR_ANY_BROKER, .api = WIRE_API_METADATA};
     struct wire_metadata_request *request = mirror_calls_add(&calls, call, &host->lookup);
     request->allow_auto_topic_creation = false;
     LIST_EACH(node, &host->partitions)

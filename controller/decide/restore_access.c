@@ -11,13 +11,6 @@ void decide_restore_warn(const struct decide_input *in, struct decision *out, st
     response->warnings[response->warnings_count++] = text;
 }
 
-static void warn_of_acl(const struct decide_input *in, struct decision *out, const char *what,
-                        const struct metadata_acl *acl)
-{
-    struct slice text = metadata_acl_text(acl, in->arena);
-    RESTORE_WARN(in, out, "%s: %.*s.", what, SLICE_ARG(text));
-}
-
 /* Two patterns of the old name may give the same ACL, which the image keeps as twins. */
 void decide_restore_denials(const struct decide_input *in, struct slice old_name, struct slice name,
                             struct decision *out)
@@ -37,7 +30,8 @@ void decide_restore_denials(const struct decide_input *in, struct slice old_name
             metadata_acl_find(in->image, &acl) == NULL) {
             decision_add(out, METADATA_RECORD_ACCESS_CONTROL_ENTRY)->access_control_entry =
                 (struct metadata_access_control_entry){decide_new_id(in->prng), acl};
-            warn_of_acl(in, out, "The new name gets an ACL of the old one", &acl);
+            RESTORE_WARN(in, out, "The new name gets an ACL of the old one: %s.",
+                         metadata_acl_text(&acl, in->arena));
         }
     }
 }
@@ -66,7 +60,8 @@ void decide_restore_compare_access(const struct decide_input *in,
         } else if (r->type == METADATA_RECORD_ACCESS_CONTROL_ENTRY &&
                    acl->permission == METADATA_PERMISSION_ALLOW &&
                    metadata_acl_find(newest, acl) == NULL) {
-            warn_of_acl(in, out, "An ACL returns that was removed later", acl);
+            RESTORE_WARN(in, out, "An ACL returns that was removed later: %s.",
+                         metadata_acl_text(acl, in->arena));
         }
     }
     struct metadata_iter it = metadata_acls_by_resource(newest);
@@ -74,7 +69,8 @@ void decide_restore_compare_access(const struct decide_input *in,
         if (later->acl.permission == METADATA_PERMISSION_DENY &&
             metadata_acl_find(backup->image, &later->acl) == NULL &&
             metadata_acl_find(in->image, &later->acl) == NULL) {
-            warn_of_acl(in, out, "An ACL is missing that was added later", &later->acl);
+            RESTORE_WARN(in, out, "An ACL is missing that was added later: %s.",
+                         metadata_acl_text(&later->acl, in->arena));
         }
     }
 }

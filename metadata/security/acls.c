@@ -7,7 +7,7 @@
 
 enum { TEXT_BYTES_MAX = 1000 }; /* an ACL's names may not fit into a string of a response */
 
-struct slice metadata_acl_text(const struct metadata_acl *acl, struct arena *arena)
+const char *metadata_acl_text(const struct metadata_acl *acl, struct arena *arena)
 {
     struct slice host = slice_eq_str(acl->host, METADATA_ACL_WILDCARD) ? slice_str("") : acl->host;
     const char *text = arena_printf(
@@ -16,7 +16,7 @@ struct slice metadata_acl_text(const struct metadata_acl *acl, struct arena *are
         metadata_acl_pattern_name(acl->pattern_type),
         metadata_acl_resource_name(acl->resource_type), SLICE_ARG(acl->resource_name),
         host.len > 0 ? " from " : "", SLICE_ARG(host));
-    return text_truncate(slice_str(text), TEXT_BYTES_MAX);
+    return arena_str(arena, text_truncate(slice_str(text), TEXT_BYTES_MAX));
 }
 
 /* ---- orders ---- */

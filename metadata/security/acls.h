@@ -36,7 +36,7 @@ const struct metadata_stored_acl *metadata_acl_next(struct metadata_iter *it);
 
 /* For an operator: "DENY WRITE for User:shop on LITERAL TOPIC orders", and its host if it has one.
  */
-struct slice metadata_acl_text(const struct metadata_acl *acl, struct arena *arena);
+const char *metadata_acl_text(const struct metadata_acl *acl, struct arena *arena);
 
 /* The next higher resource type that has an ACL; INT8_MIN: none. */
 int8_t metadata_acl_type_after(const struct metadata_image *image, int8_t type);
