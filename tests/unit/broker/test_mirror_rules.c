@@ -599,6 +599,68 @@ START_TEST(a_reverse_adopts_the_allow_entries_that_serve_only_its_topics)
 }
 END_TEST
 
+/* Returns the numbers of the groups whose settings the survey queries, as bits. */
+static int queried_groups(struct mirror_survey *s)
+{
+    int groups = 0;
+    s->calls = (struct mirror_calls){0};
+    survey_settings.ask(s);
+    for (const struct mirror_call *call; (call = mirror_calls_take(&s->calls)) != NULL;) {
+        const struct wire_describe_configs_request *r = call->request;
+        for (int32_t i = 0; i < r->resources_count; i++) {
+            if (r->resources[i].resource_type == METADATA_CONFIG_GROUP) {
+                groups |= 1 << (r->resources[i].resource_name.data[1] - '0');
+            }
+        }
+    }
+    return groups;
+}
+
+START_TEST(only_the_groups_that_may_differ_are_described)
+{
+    enum { UNSUPPORTED, DENIED, LISTED };
+    static const char *const ids[] = {"g0-plain", "g1-set-there", "g2-set-here", "g3-share"};
+    static const int expected[] = {[UNSUPPORTED] = 0xf, [DENIED] = 0xc, [LISTED] = 0xe};
+    for (int outcome = UNSUPPORTED; outcome <= LISTED; outcome++) {
+        set_up(METADATA_MIRROR_MIRRORING);
+        replay((struct metadata_record){METADATA_RECORD_CONFIG,
+                                        .config = {METADATA_CONFIG_GROUP, slice_str(ids[2]),
+                                                   slice_str("consumer.session.timeout.ms"),
+                                                   slice_str("50000")}});
+        struct mirror_survey *s = survey_with(NONE);
+        s->brokers = (int32_t[]){1};
+        s->broker_count = 1;
+        s->calls = (struct mirror_calls){0};
+        for (size_t i = 0; i < ARRAY_LEN(ids); i++) {
+            struct mirror_group *g = mirror_groups_add(&s->groups, slice_str(ids[i]));
+            mirror_groups_put(&s->groups, g, (struct mirror_offset){.topic = slice_str("orders")});
+            g->may_have_settings = true;
+            g->is_share = i == 3;
+        }
+        survey_configured_groups.ask(s);
+        ck_assert_uint_eq(s->calls.open, 1);
+        struct wire_list_config_resources_response_config_resources listed = {
+            .resource_name = slice_str(ids[1])};
+        struct wire_list_config_resources_response response = {
+            .error_code = outcome == DENIED ? ERR_CLUSTER_AUTHORIZATION_FAILED : ERR_NONE,
+            .config_resources = &listed,
+            .config_resources_count = outcome == LISTED};
+        if (outcome == UNSUPPORTED) {
+            s->calls.open++; /* so that no further step begins */
+            mirror_survey_take(s, s->calls.unsent,
+                               &(struct mirror_result){.error = ERR_UNSUPPORTED, .problem = "old"});
+        } else {
+            survey_configured_groups.take(s, s->calls.unsent,
+                                          &(struct mirror_result){.response = &response});
+        }
+        ck_assert(!mirror_has_problem(&s->flaw));
+        ck_assert_int_eq(s->difference_count, outcome == DENIED);
+        ck_assert_int_eq(queried_groups(s), expected[outcome]);
+        mirror_survey_free(s);
+    }
+}
+END_TEST
+
 START_TEST(an_exclusion_that_is_too_costly_selects_nothing_and_is_a_flaw)
 {
     set_up(METADATA_MIRROR_PROMOTING);
@@ -617,6 +679,7 @@ START_TEST(an_exclusion_that_is_too_costly_selects_nothing_and_is_a_flaw)
 END_TEST
 
 UNIT_MAIN("mirror_rules", an_exclusion_that_is_too_costly_selects_nothing_and_is_a_flaw,
+          only_the_groups_that_may_differ_are_described,
           each_obstacle_holds_back_a_checkpoint_or_a_promotion,
           a_survey_from_before_a_skip_does_not_cover_the_topic,
           an_offset_advances_only_with_a_checkpoint,
