@@ -566,6 +566,9 @@ START_TEST(a_reverse_adopts_the_allow_entries_that_serve_only_its_topics)
         {"!g1 +local", "+other", "", 1, 0},
         {"+ord~", "+orders", "", 0, 1},
         {"+orders", "+*", "0", 0, 1},
+        {"+o~", "+orders", "", 1, 1},
+        {"+o~", "+only-there", "0", 1, 0},
+        {"+only-there", "+orders", "0", 1, 0},
         {"!orders", "!orders", "0", 0, 1},
         {"!orders", "+other", "0", 1, 0},
         {"?orders", "?orders", "0", 0, 0},
@@ -581,7 +584,9 @@ START_TEST(a_reverse_adopts_the_allow_entries_that_serve_only_its_topics)
         look();
         struct mirror_survey *s =
             survey_with_acls(cases[i].theirs == NULL ? "+other" : cases[i].theirs);
+        struct mirror_source_topic added = {.name = slice_str("only-there")};
         char adopted[8] = "";
+        map_put(&s->topics, added.name, &added);
         s->acl_state = cases[i].theirs == NULL ? MIRROR_ACLS_NONE : MIRROR_ACLS_READ;
         s->is_probe = s->is_reversed = true;
         s->lone_users = (struct slice[]){slice_str("User:app")};
