@@ -6,29 +6,16 @@
 #include "metadata/settings/addresses.h"
 #include "metadata/settings/lines.h"
 #include "net/client/tokens.h"
+#include "proto/kafka/mirror.h"
 #include "security/sasl/client.h"
 #include "security/sasl/jaas.h"
 #include "security/tls/tls.h"
 
 #define REFUSE(why, ...) (buf_printf(why, __VA_ARGS__), ERR_CONFIG)
 
-static const char *const allowed[] = {
-    "security.protocol",
-    "sasl.jaas.config",
-    "sasl.mechanism",
-    "sasl.oauthbearer.client.credentials.client.id",
-    "sasl.oauthbearer.client.credentials.client.secret",
-    "sasl.oauthbearer.scope",
-    "sasl.oauthbearer.token.endpoint.url",
-    "ssl.cipher.suites",
-    "ssl.enabled.protocols",
-    "ssl.endpoint.identification.algorithm",
-    "ssl.key.password",
-    "ssl.keystore.certificate.chain",
-    "ssl.keystore.key",
-    "ssl.protocol",
-    "ssl.truststore.certificates",
-};
+static const char *const allowed[] = {WIRE_MIRROR_CLIENT_SETTINGS, "ssl.key.password",
+                                      "ssl.keystore.certificate.chain", "ssl.keystore.key",
+                                      "ssl.truststore.certificates"};
 
 static const char *get(void *lines, const char *name)
 {

@@ -5,6 +5,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* The properties of a client that a mirror stores as they are. Its key stores become PEM text. */
+#define WIRE_MIRROR_CLIENT_SETTINGS \
+    "security.protocol", "sasl.jaas.config", "sasl.mechanism", \
+        "sasl.oauthbearer.client.credentials.client.id", \
+        "sasl.oauthbearer.client.credentials.client.secret", "sasl.oauthbearer.scope", \
+        "sasl.oauthbearer.token.endpoint.url", "ssl.cipher.suites", "ssl.enabled.protocols", \
+        "ssl.endpoint.identification.algorithm", "ssl.protocol"
+
 /* AlterMirror. */
 enum wire_mirror_action {
     WIRE_MIRROR_CREATE,

@@ -4,19 +4,7 @@
 #include "security/tls/export.h"
 
 /* Other properties of a client concern no mirror. */
-static const char *const passed[] = {
-    "security.protocol",
-    "sasl.jaas.config",
-    "sasl.mechanism",
-    "sasl.oauthbearer.client.credentials.client.id",
-    "sasl.oauthbearer.client.credentials.client.secret",
-    "sasl.oauthbearer.scope",
-    "sasl.oauthbearer.token.endpoint.url",
-    "ssl.cipher.suites",
-    "ssl.enabled.protocols",
-    "ssl.endpoint.identification.algorithm",
-    "ssl.protocol",
-};
+static const char *const passed[] = {WIRE_MIRROR_CLIENT_SETTINGS};
 
 static void put_line(struct buf *out, const char *name, struct slice value)
 {

@@ -2,6 +2,7 @@
  * has ended after the checkpoint may be missing or aborted elsewhere. */
 #include "cli/client/consumer/puller.h"
 #include "cli/commands/mirror/mirror.h"
+#include "proto/kafka/aborted.h"
 
 enum { STEP_MS = 100 };
 
@@ -42,22 +43,6 @@ static struct writer *writer_of(struct scan *scan, struct slice topic, int32_t p
     return w;
 }
 
-/* -1: it has no readable one. */
-static int16_t control_type(const struct wire_batch *batch)
-{
-    struct arena arena = {0};
-    struct wire_records records;
-    struct wire_record record;
-    bool has_record = false;
-    int16_t type = -1;
-    if (wire_records_open(&records, batch, WIRE_MARKER_BYTES_MAX, &arena) == ERR_NONE &&
-        wire_record_next(&records, &record, &has_record) == ERR_NONE && has_record) {
-        (void)!wire_control_key_decode(record.key, &type);
-    }
-    arena_fini(&arena);
-    return type;
-}
-
 static void see_batch(void *arg, struct slice topic, int32_t partition,
                       const struct wire_batch *batch)
 {
@@ -67,14 +52,15 @@ static void see_batch(void *arg, struct slice topic, int32_t partition,
     }
     struct writer *w = writer_of(arg, topic, partition, batch->producer_id);
     int64_t from = w->open_from >= 0 ? w->open_from : batch->base_offset;
+    bool aborts = false;
     if (!wire_batch_has(batch, WIRE_BATCH_CONTROL)) {
         w->open_from = from;
         w->open_to = wire_batch_last_offset(batch);
-    } else if (control_type(batch) == WIRE_CONTROL_COMMIT) {
-        w->committed_from = w->committed++ == 0 ? from : w->committed_from;
-        w->committed_to = batch->base_offset;
-        w->open_from = -1;
-    } else if (control_type(batch) == WIRE_CONTROL_ABORT) {
+    } else if (batch->record_count > 0 && wire_marker_aborts(batch, &aborts) == ERR_NONE) {
+        if (!aborts) {
+            w->committed_from = w->committed++ == 0 ? from : w->committed_from;
+            w->committed_to = batch->base_offset;
+        }
         w->open_from = -1;
     }
 }
