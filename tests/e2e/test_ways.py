@@ -18,7 +18,8 @@ from typing import Any
 
 import old_site
 import tiers
-from lib import DIR, IS_FULL, case, enter_own_network, main, wait_for
+from guarded import MODULES
+from lib import BIN, DIR, IS_FULL, case, enter_own_network, main, refusal, wait_for
 from migration import AUTHORIZER
 from mirrors import DEADLINE_S, LATEST, Site, now_ms
 from queues import ACCEPT, REJECT, RELEASE, Queue, acquired
@@ -476,6 +477,21 @@ def a_downgrade_changes_no_queue_unasked() -> None:
             else:
                 assert any(journey.names(queue.group) for queue in queues), journey.said
         journey.expect("level 0 names the end of syncs", journey.names("syncs"), True)
+
+
+@case
+def a_downgrade_is_refused_if_it_may_not_read_a_queue() -> None:
+    with site("unread") as here:
+        queue_with_letters(here)
+        here.craft("user", "add", "operator", "--mechanism", "SCRAM-SHA-256", typed="secret\n")
+        here.allow("operator", ("ALTER", "CLUSTER", "kafka-cluster"))
+        config = Path(here.dir, "operator.properties")
+        config.write_text("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\n"
+                          f"sasl.jaas.config={MODULES}.scram.ScramLoginModule required "
+                          'username="operator" password="secret";\n')
+        assert "DESCRIBE_CONFIGS" in refusal(
+            f"{BIN}/craft", "feature", "downgrade", "share.version=1", "-b", here.address,
+            "--command-config", str(config), statuses=[1])
 
 
 @case

@@ -25,6 +25,9 @@ static const struct wire_describe_configs_response *describe_queues(struct cli *
         e = configs_describe(cli, NULL, &(struct configs_question){groups, .count = list.count},
                              &settings);
     }
+    if (e == ERR_NONE) {
+        e = wire_error(&wire_msg_describe_configs_response, settings, true, &(struct slice){0});
+    }
     return e == ERR_NONE ? settings : NULL;
 }
 
