@@ -145,14 +145,6 @@ static void on_noted(void *arg, enum err e, const char *why)
     next_prefix(&p->task);
 }
 
-static void decide_nothing(struct archive_task *task, const struct decide_input *in,
-                           struct decision *out)
-{
-    (void)task;
-    (void)in;
-    (void)out;
-}
-
 /* The quorum has confirmed this leadership since the listing, so no topic is a successor's. */
 static void read_notes(struct archive_task *task)
 {
@@ -203,7 +195,7 @@ static void on_notes_listed(struct archive_task *task)
                                       .random = prng_next(&p->owner->prng),
                                       .done = on_noted,
                                       .arg = p};
-    archive_submit(task, METADATA_EVENT_TOPIC_PURGED, decide_nothing, read_notes);
+    archive_submit(task, METADATA_EVENT_TOPIC_PURGED, NULL, read_notes);
 }
 
 static void on_topics_listed(struct archive_task *task)

@@ -88,7 +88,9 @@ static void run_decide(struct controller_op *op, const struct decide_input *in,
                        struct decision *out)
 {
     struct archive_task *task = container_of(op, struct archive_task, op);
-    task->decide(task, in, out);
+    if (task->decide != NULL) {
+        task->decide(task, in, out);
+    }
 }
 
 static void on_decided(struct controller_op *op, enum err e)

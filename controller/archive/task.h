@@ -80,7 +80,7 @@ void archive_sleep(struct archive_task *task, int64_t ms, archive_step *next);
 void archive_work(struct archive_task *task, archive_step *work, archive_step *next);
 
 /* `next` runs when the records are committed or, without records, when the quorum has confirmed
- * that this controller is still the leader. */
+ * that this controller is still the leader. `decide` may be NULL. */
 void archive_submit(struct archive_task *task, enum metadata_event event, archive_decide *decide,
                     archive_step *next);
 
