@@ -299,6 +299,7 @@ def the_waits_of_one_connection_do_not_add_up(cluster: Cluster) -> None:
     other = f"broker-{roles(cluster)[1]}"
     with ExitStack() as stack:
         member = stack.enter_context(coordinator(cluster.bootstrap, group))
+        kafkajs = stack.enter_context(coordinator(cluster.bootstrap, group))
         relayed = [stack.enter_context(connect(cluster, other, "librdkafka")) for _ in range(30)]
         named = {"GroupId": group, "Topics": [partition_of(cluster, member, topic, 8)]}
         producer.begin_transaction()
@@ -309,6 +310,10 @@ def the_waits_of_one_connection_do_not_add_up(cluster: Cluster) -> None:
         # One client's fetches are relayed one by one. The last ones, of all topics, need no wait.
         sent += [(relayed[0], fetch_offsets(relayed[0], 8, asked))
                  for asked in [named] * 30 + [{"GroupId": group, "Topics": None}] * 4]
+        # A KafkaJS consumer asks once for each broker. Its version waits on a full connection too.
+        for number in [fetch_offsets(kafkajs, 4, named) for _ in range(8)]:
+            assert not errors(kafkajs.answer("OffsetFetch", 4, to=number))
+            assert time.monotonic() - began > 2.9
         for link, number in sent:
             assert not errors(link.answer("OffsetFetch", 8, to=number))
         assert 2.9 < time.monotonic() - began < 9
