@@ -38,10 +38,10 @@ class Link(Front):
 
 
 def produce(cluster: Cluster, size: int, *settings: str, bytes_a_second: float = float("inf"),
-            timeout_s: int = 90, refusal: int = MESSAGE_TOO_LARGE) -> Link:
-    """Stores so many bytes, each line once and in order."""
+            timeout_s: int = 90, refusal: int = MESSAGE_TOO_LARGE, head: str = "") -> Link:
+    """Stores `head` and so many bytes, each line once and in order."""
     topic = topic_of(cluster, "sized", "--partitions", "1", *settings)
-    text = "".join(f"{n:0{LINE_BYTES - 1}}\n" for n in range(size // LINE_BYTES))
+    text = head + "".join(f"{n:0{LINE_BYTES - 1}}\n" for n in range(size // LINE_BYTES))
     with closing(Link(cluster.awake_ports(), bytes_a_second, refusal)) as link:
         craft("produce", topic, "--timeout", str(timeout_s), "-b", link.bootstrap, text=text)
     is_same = at(cluster, "consume", topic, "--from-beginning", "--until-end")[0] == text
@@ -60,6 +60,13 @@ def batches_grow_on_a_quick_link(cluster: Cluster) -> None:
 def they_stay_small_on_a_link_that_needs_two_timeouts_for_a_large_one(cluster: Cluster) -> None:
     sizes = produce(cluster, 400_000, bytes_a_second=100_000, timeout_s=15).sizes
     assert max(sizes) <= SMALL, sizes
+
+
+@case
+def they_also_begin_small_if_records_differ_in_size(cluster: Cluster) -> None:
+    """The first request may hold only what was read by then. Each response doubles the limit."""
+    sizes = produce(cluster, 0, head=("x" * 30_000 + "\n") * 30 + "y\n" * 5000).sizes
+    assert all(size <= SMALL << n for n, size in enumerate(sizes)), sizes
 
 
 @case
