@@ -4,7 +4,8 @@
  * A job reads the source records if they are copied, builds a batch on a thread, and produces it as
  * any client would. A share partition has one job at a time. Jobs go through the window in rounds,
  * so that a letter that fails does not hold up the others. No record's contents may stop the queue:
- * one that is too large or malformed gets a letter without its key and value.
+ * one that is too large gets a letter without its headers. If that does not suffice, or it is
+ * malformed, the letter also lacks its key and value.
  *
  * A letter goes, uncompressed, to the partition with its record's number, modulo the topic's count.
  * A failed write is retried every second. If the topic refuses a letter's timestamp because the
@@ -91,19 +92,21 @@ static void end_job(struct queue_letter_job *job, enum queue_letter_failure fail
     queue_partition_kick(job->partition);
 }
 
-/* Starts the job again with less: only its first letter, or else that letter without the record.
- * False: nothing is left to omit. */
+/* Starts the job again with less: only its first letter, then that letter without the record's
+ * headers, then without the record. False: nothing is left to omit. */
 static bool maybe_shrink(struct queue_letter_job *job, enum err why)
 {
-    if (job->last == job->letters.runs[0].first) {
-        if (!job->copies) {
-            return false;
-        }
+    if (job->last != job->letters.runs[0].first) {
+        job->letters.bytes_max = 1;
+    } else if (!job->copies) {
+        return false;
+    } else if (job->letters.bytes_max > 0) {
+        job->letters.bytes_max = 0; /* see keep_headers() in share/letters.c */
+    } else {
         job->copies = false;
         job->omission = why;
     }
     job->last = job->letters.runs[0].first;
-    job->letters.bytes_max = 0;
     job->source = (struct store_read){0};
     replica_lookup_free(job->lookup);
     job->lookup = NULL;
@@ -359,6 +362,10 @@ static void archive(struct queue_partition *p, const struct queue_letter_job *jo
         log_warn(r->broker->log, "queues", "dead letter written without key and value",
                  QUEUE_FORMAT " offset=%" PRId64 " topic=\"%s\" error=%s", QUEUE_ARG(p, r),
                  job->last, job->topic, err_name(job->omission));
+    } else if (job->copies && job->letters.bytes_max == 0) {
+        log_warn(r->broker->log, "queues", "dead letter written without its record's headers",
+                 QUEUE_FORMAT " offset=%" PRId64 " topic=\"%s\"", QUEUE_ARG(p, r), job->last,
+                 job->topic);
     }
     if (job->topic != NULL) {
         p->queues->totals.letters += records;

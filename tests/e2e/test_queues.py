@@ -8,7 +8,7 @@ from contextlib import ExitStack
 from advice import await_finding, follow
 from batches import AT_ATTRIBUTES, GZIP, batch, seal
 from cli_lib import at, craft, json_at
-from confluent_kafka import Message
+from confluent_kafka import Message, Producer
 from guarded import Guarded, Session
 from lib import IS_FULL, Cluster, Error, case, main, metric, read_all, scrape, unique, wait_for
 from queues import (ACCEPT, GAP, PATIENCE_S, REJECT, RELEASE, RENEW, TOPIC, Member, Queue, acquired,
@@ -391,6 +391,25 @@ def records_that_cannot_be_copied_get_letters_without_them(cluster: Cluster) -> 
     source = f"{queue.group}:{queue.topic}:0"
     assert {m.key().decode(): m.value() for m in letters_in(cluster, target)} == {
         "key": b"value 0", f"{source}:1": None, f"{source}:2": None}
+
+
+@case
+def a_letter_that_is_too_large_loses_its_records_headers_first(cluster: Cluster) -> None:
+    target = unique("dlq.headers")
+    topic_on(cluster, target, [2], max_message_bytes=2000, **ENABLED)
+    queue = queue_on(cluster, [1], errors_deadletterqueue_topic_name=target)
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "enable.idempotence": True})
+    for size in (10, 3000, 10):
+        producer.produce(queue.topic, b"value", b"key", headers={"trace": b"t" * size})
+    assert producer.flush(PATIENCE_S) == 0
+    with queue.member() as ann:
+        assert ann.take() == [(0, 2, 1)]
+        assert ann.acknowledge((0, 2, REJECT)) == 0
+    queue.wait_for_start(3)
+    assert {header(m, "offset"): (m.key(), m.value(), "trace" in dict(m.headers()))
+            for m in letters_in(cluster, target)} == {"0": (b"key", b"value", True),
+                                                      "1": (b"key", b"value", False),
+                                                      "2": (b"key", b"value", True)}
 
 
 @case
