@@ -33,9 +33,10 @@ def calls_that_make_no_sense(cluster):
 @case
 def a_nodes_file_asks_for_no_tls_at_its_plain_port(cluster: Cluster) -> None:
     file, port = Path(cluster.dir, "node.properties"), cluster.port("broker-1")
-    for plain, secured, status in (port, 1, OK), (1, port, FAILED):
+    for plain, secured, status in (port, 1, OK), (1, port, FAILED), (port, port, FAILED):
         file.write_text(f"process.roles=broker\nsecurity.inter.broker.protocol=SSL\n"
-                        f"listeners=PLAINTEXT://127.0.0.1:{plain},SSL://127.0.0.1:{secured}\n")
+                        "listeners=PLAINTEXT://:1,SSL://:2\nadvertised.listeners="
+                        f"PLAINTEXT://localhost:{plain},SSL://127.0.0.1:{secured}\n")
         err = craft("group", "list", "-b", cluster.address("broker-1"), "--command-config",
                     str(file), *(["--timeout", "1"] if status == FAILED else []), status=status)[1]
         assert "node.properties" not in err, err
