@@ -1,6 +1,7 @@
 /* What a coordinator makes of a survey: checkpoints, promotions, groups' offsets and ACLs. */
 #include "tests/unit/unit.h"
 
+#include "base/text.h"
 #include "broker/mirror/acls.h"
 #include "broker/mirror/describe.h"
 #include "broker/mirror/offsets.h"
@@ -598,6 +599,9 @@ START_TEST(a_reverse_adopts_the_allow_entries_that_serve_only_its_topics)
         ck_assert_msg(strcmp(adopted, cases[i].adopted) == 0, "case %zu: %s", i, adopted);
         ck_assert_msg(s->difference_count == cases[i].named, "case %zu", i);
         ck_assert_msg(s->lone_user_count == cases[i].lone, "case %zu", i);
+        if (strcmp(cases[i].ours, "+o~") == 0 && s->adopted_acl_count == 0) {
+            ck_assert(text_ends(s->differences[0], "opens topics such as only-there"));
+        }
         mirror_survey_free(ours);
         mirror_survey_free(s);
     }
