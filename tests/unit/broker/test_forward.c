@@ -48,7 +48,7 @@ START_TEST(topics_that_brokers_need_are_given_time)
     struct log log = {LOG_WARN, ignore, NULL};
     struct settings *settings = settings_new();
     fix_init(&f, NULL, NULL);
-    struct broker broker = {.log = &log, .loop = f.loop, .settings = settings};
+    struct broker broker = {.log = &log, .loop = f.loop, .settings = settings, .given = settings};
     broker.channel = broker_channel_new(&broker);
     broker.lifecycle = broker_lifecycle_new(&broker);
     struct broker_forward *forward = broker_forward_new(&broker);
