@@ -15,7 +15,7 @@ struct share_letters {
     /* Batches of the log from the first run on, if records are copied; otherwise empty. An offset
      * that has no record there gets a letter without the key, value and headers of one. */
     struct slice source;
-    size_t bytes_max; /* of the batch, unless it has only one letter */
+    size_t bytes_max; /* of the batch, unless it has one letter; 0: omit the record's headers */
     int64_t now_ms;   /* their timestamp; -1: none */
     bool needs_keys;  /* a letter without a key gets GROUP:TOPIC:PARTITION:OFFSET */
 };

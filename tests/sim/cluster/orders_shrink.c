@@ -16,7 +16,6 @@ static struct {
 void sim_reset_shrinking(void)
 {
     shrinking.world = NULL;
-    sim_disks_set_shrink_step(NULL);
     shrinking.spared_fd = -1;
 }
 
@@ -67,7 +66,9 @@ void sim_order_shrink(struct sim_world *world, const struct sim_order *order)
     shrinking.crashes = order->argc > 2;
     shrinking.how = shrinking.crashes && strcmp(order->argv[2], "power") == 0 ? SIM_CRASH_POWER
                                                                               : SIM_CRASH_KILL;
-    sim_disks_set_shrink_step(shrinking.step > 0 ? shrink_step : NULL);
+    for (int i = 0; i < world->count; i++) {
+        sim_disk_set_shrink_step(world->machines[i].disk, shrinking.step > 0 ? shrink_step : NULL);
+    }
 }
 
 void sim_shrink_note_change(const struct sim_machine *m, const struct sim_change *change)

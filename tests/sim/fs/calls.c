@@ -4,7 +4,6 @@
 #include "base/mem.h"
 #include "tests/sim/fs/inode.h"
 #include "tests/sim/fs/orphans.h"
-#include "tests/sim/fs/orphans.h"
 #include "tests/sim/fs/private.h"
 
 /* Far from real descriptors, so that one of them is never taken for one of ours. */
@@ -653,7 +652,7 @@ static void call_evict(void *state, int fd, uint64_t from, uint64_t bytes)
     }
 }
 
-struct store_fs_ops sim_disk_ops = {
+const struct store_fs_ops sim_disk_ops = {
     .open = call_open,
     .close = call_close,
     .pread = call_pread,
@@ -683,7 +682,7 @@ struct store_fs_ops sim_disk_ops = {
     .evict = call_evict,
 };
 
-void sim_disks_set_shrink_step(uint64_t (*shrink_step)(void *disk, int fd))
+void sim_disk_set_shrink_step(struct sim_disk *disk, uint64_t (*shrink_step)(void *disk, int fd))
 {
-    sim_disk_ops.shrink_step = shrink_step;
+    disk->ops.shrink_step = shrink_step;
 }

@@ -11,7 +11,7 @@ bool sim_disk_make_orphan(struct sim_disk *disk, int fd);
 /* False once the descriptor is closed, as that of a deleted segment is by its last reader. */
 bool sim_fs_is_open(const struct sim_fs *fs, int fd);
 
-/* Sets that member of struct store_fs_ops for all disks of this process. At first it is NULL. */
-void sim_disks_set_shrink_step(uint64_t (*shrink_step)(void *disk, int fd));
+/* Sets that member of struct store_fs_ops. At first it is NULL. */
+void sim_disk_set_shrink_step(struct sim_disk *disk, uint64_t (*shrink_step)(void *disk, int fd));
 
 #endif

@@ -36,6 +36,7 @@ struct sim_fs {
 
 struct sim_disk {
     struct store_fs store;
+    struct store_fs_ops ops;
     struct sim_fs *fs;
     struct prng prng;
     struct sim_inode *root;
@@ -99,7 +100,7 @@ void sim_disk_sync_all(struct sim_disk *disk);
 void sim_rules_clear(struct sim_disk *disk);
 
 /* The calls of store/fs/fs.h. */
-extern struct store_fs_ops sim_disk_ops;
+extern const struct store_fs_ops sim_disk_ops;
 
 static inline void sim_fault(struct sim_disk *disk, enum sim_disk_fault fault)
 {
