@@ -34,13 +34,15 @@ def calls_that_make_no_sense(cluster):
 def a_nodes_file_asks_for_no_tls_at_its_plain_port(cluster: Cluster) -> None:
     file, port = Path(cluster.dir, "node.properties"), cluster.port("broker-1")
     given, other = f"127.0.0.1:{port}", f"localhost:{port}"
-    for plain, secured, status in ((other, "127.0.0.1:1", OK), ("localhost:1", given, FAILED),
-                                   (other, given, FAILED), (given, other, OK),
-                                   (other, f"127.0.0.2:{port}", FAILED)):
+    for bound, plain, secured, status in (
+            (1, other, "127.0.0.1:1", OK), (1, "localhost:1", given, FAILED),
+            (1, other, given, FAILED), (1, given, other, OK),
+            (1, other, f"127.0.0.2:{port}", FAILED), (port, "localhost:1", "localhost:2", OK),
+            (port, "localhost:1", other, FAILED)):
         file.write_text(f"process.roles=broker\nsecurity.inter.broker.protocol=SSL\n"
-                        "listeners=PLAINTEXT://:1,SSL://:2\nadvertised.listeners="
+                        f"listeners=PLAINTEXT://:{bound},SSL://:2\nadvertised.listeners="
                         f"PLAINTEXT://{plain},SSL://{secured}\n")
-        err = craft("group", "list", "-b", cluster.address("broker-1"), "--command-config",
+        err = craft("group", "list", "-b", f"PLAINTEXT://{given}", "--command-config",
                     str(file), *(["--timeout", "1"] if status == FAILED else []), status=status)[1]
         assert "node.properties" not in err, err
 
