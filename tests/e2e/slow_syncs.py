@@ -7,8 +7,9 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 
-from lib import BIN, DIR, ROOT, Cluster, new_topic, wait_for
+from lib import BIN, DIR, ROOT, Cluster, wait_for
 from load import Writer
+from own_nodes import must
 
 sys.path.append(os.path.join(ROOT, "jepsen"))
 from nemesis import preload  # noqa: E402
@@ -47,8 +48,9 @@ def finish(writers: list[Writer]) -> None:
 def resume_beside_a_slow_voter(
         load: Callable[[Cluster, str], AbstractContextManager[None]] = lambda *_: nullcontext()
 ) -> None:
-    """Three combined nodes, of which the active controller dies and another is slow. SYNC_MS
-    chooses another row of G-PROGRESS."""
+    """Three combined nodes, of which the active controller dies and another is slow. The one that
+    dies also leads the partition, so the slow one copies nothing until the quorum has a leader.
+    SYNC_MS chooses another row of G-PROGRESS."""
     sync_ms = int(os.environ.get("SYNC_MS", "1000"))
     within_s = {600: 20, 1000: 45, 2000: 90}[sync_ms]
     reset_faults()
@@ -57,12 +59,16 @@ def resume_beside_a_slow_voter(
     slow = next(node for node in cluster.voters if node != cluster.active_controller())
     cluster.stop(slow)
     start_with_shim(cluster, slow)
-    writer = Writer(cluster, new_topic(cluster, "slow", 1), 1, rate=20)
+    active = cluster.active_controller()
+    replicas = sorted(cluster.voters, key=lambda node: node != active)
+    must("kafka-topics", "--bootstrap-server", cluster.bootstrap, "--create", "--topic", "slow",
+         "--replica-assignment", ":".join(node.removeprefix("broker-") for node in replicas))
+    cluster.settle()
+    writer = Writer(cluster, "slow", 1, rate=20)
     cluster.wait_until_whole()
     writer.start()
     set_sync_ms(sync_ms)
-    active = cluster.active_controller()
-    assert active != slow
+    assert cluster.active_controller() == active != slow
     wait_for(lambda: "its disk is slow" in cluster.log_text(active), TIMEOUT_S, "the ISR shrinks")
     with load(cluster, writer.topic):
         cluster.kill(active)

@@ -25,6 +25,10 @@ void replica_flush_names_soon(struct replica *r);
  * last one). */
 void replica_flush_appended(struct replica *r);
 
+/* In its place, for records that need a sync but whose writer has held it back. It may be called
+ * while a thread has the log, and counts nothing before it returns. */
+void replica_flush_uncounted(struct replica *r);
+
 /* The log is back from a thread: what waited for it goes on. */
 void replica_flush_resume(struct replica *r);
 

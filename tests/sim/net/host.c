@@ -202,6 +202,11 @@ void sim_host_set_work(struct sim_host *host, struct sim_delay work)
     host->work = work;
 }
 
+void sim_host_set_flush_delay(struct sim_host *host, int64_t us)
+{
+    host->flush_delay_us = us;
+}
+
 void sim_host_signal(struct sim_host *host, int signo)
 {
     sim_note(host->net, host, SIM_NOTE_SIGNAL, signo, 0);

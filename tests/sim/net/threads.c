@@ -21,6 +21,7 @@ struct os_threads {
     /* A loop sees a job's result before its time is over, so a hang shows only in the jobs behind
      * it. Flushes have threads to spare; one that hangs holds up the later ones all the same. */
     bool are_for_flushes;
+    bool make_durable; /* those, and the journal's */
     int64_t own_hung_until_us;
     int64_t *hung_until_us; /* the two queues for a directory's flushes share it */
     struct thread *all;
@@ -49,7 +50,8 @@ static void hand_out(struct os_threads *threads)
             thread->busy = true;
             thread->job = take_job(threads);
             int64_t takes_us = sim_delay_draw(&net->prng, &host->work) +
-                               (threads->are_for_lookups ? host->dns_delay_us : 0);
+                               (threads->are_for_lookups ? host->dns_delay_us : 0) +
+                               (threads->make_durable ? host->flush_delay_us : 0);
             int64_t from_us = max_i64(sim_net_now_us(net), *threads->hung_until_us);
             sim_event_set(net, &thread->event, from_us + takes_us);
         }
@@ -91,6 +93,7 @@ struct os_threads *os_threads_new(struct os_poll *poll, const char *name, int co
     threads->count = count;
     threads->are_for_lookups = strcmp(name, "lookup") == 0;
     threads->are_for_flushes = strcmp(name, "craft-flush") == 0 || strcmp(name, "craft-sync") == 0;
+    threads->make_durable = threads->are_for_flushes || strcmp(name, "craft-journal") == 0;
     threads->hung_until_us = &threads->own_hung_until_us;
     if (strcmp(name, "craft-flush") == 0) {
         threads->host->unpaired_flushes = threads;

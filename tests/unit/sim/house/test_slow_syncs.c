@@ -347,14 +347,55 @@ START_TEST(a_disk_that_lacks_bandwidth_gets_about_what_it_syncs_within_a_session
 {
     enum { RECORD_MS = 200, BACKLOG = 1000 };
     fall_behind(BACKLOG);
+    set_syncs("3", RECORD_MS);
     int64_t most = 0;
     while (!is_in_sync(3)) {
         most = max_i64(most, unsynced_at(3));
-        set_syncs("3", max_i64(unsynced_at(3), 1) * RECORD_MS);
+        sim_host_set_flush_delay(broker(3)->host, unsynced_at(3) * RECORD_MS * 1000);
         ck_assert(sim_net_step(w.net));
     }
     ck_assert_int_gt(most, 1);
-    ck_assert_int_le(most, 4 * 9000 / RECORD_MS + 1); /* a simulated sync may complete early */
+    ck_assert_int_le(most, 9000 / RECORD_MS + 2); /* a response may cross the bound */
+    end();
+}
+END_TEST
+
+/* Its bound grows fourfold in each round, so seven of them copy the backlog. */
+START_TEST(a_round_of_fetches_takes_one_sync)
+{
+    enum { SYNC_MS = 1000, BACKLOG = 3000 };
+    fall_behind(BACKLOG);
+    set_syncs("3", SYNC_MS);
+    HOUSE_UNTIL(&w, 60, unsynced_at(3) > 1);
+    for (int syncs = 0; partition_at(3)->log_end_offset < BACKLOG; syncs++) {
+        ck_assert_int_lt(syncs, 8);
+        int64_t synced = partition_at(3)->log_end_offset;
+        HOUSE_UNTIL(&w, 60, partition_at(3)->log_end_offset > synced);
+    }
+    end();
+}
+END_TEST
+
+/* The leader falls silent for less than it takes to replace it, or dies. */
+START_TEST(a_round_that_breaks_off_is_synced)
+{
+    enum { SYNC_MS = 500, BACKLOG = 3000 };
+    fall_behind(BACKLOG);
+    set_syncs("3", SYNC_MS);
+    HOUSE_UNTIL(&w, 60, unsynced_at(3) > 50);
+    HOUSE_UNTIL(&w, 60, unsynced_at(3) == 0);
+    HOUSE_UNTIL(&w, 60, unsynced_at(3) > 1);
+    int64_t written = store_log_end_offset(log_at(3));
+    if (_i == 0) {
+        sim_host_pause(broker(1)->host);
+    } else {
+        house_node_crash(broker(1), SIM_CRASH_KILL);
+    }
+    HOUSE_UNTIL(&w, 3, partition_at(3)->log_end_offset >= written);
+    if (_i == 0) {
+        sim_host_resume(broker(1)->host);
+    }
+    HOUSE_UNTIL(&w, 60, is_in_sync(3));
     end();
 }
 END_TEST
@@ -511,6 +552,8 @@ int main(void)
     tcase_add_test(tc, offset_commits_alone_replace_it_and_become_quick);
     tcase_add_loop_test(tc, writes_resume_within_10_s_however_long_the_disk_has_been_slow, 0, 4);
     tcase_add_test(tc, a_disk_that_lacks_bandwidth_gets_about_what_it_syncs_within_a_session);
+    tcase_add_test(tc, a_round_of_fetches_takes_one_sync);
+    tcase_add_loop_test(tc, a_round_that_breaks_off_is_synced, 0, 2);
     tcase_add_test(tc, a_quick_disk_gets_little_ahead_of_its_syncs);
     tcase_add_loop_test(tc, one_disk_with_shorter_syncs_is_named_and_stays, 0, 6);
     tcase_add_loop_test(tc, disks_that_are_alike_or_briefly_slow_or_idle_are_no_finding, 0, 6);
