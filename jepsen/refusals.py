@@ -3,7 +3,7 @@
 librdkafka says which error has ended a producer. Under any fault, that may not be a wrong sequence
 number or state, unless the cluster may have lost or forgotten what the producer wrote, or the
 producer has left a gap itself: librdkafka before 2.3 does not survive the timeout of a record that
-got no response, if the partition has no leader then (docs/developers/transactions.md).
+an attempt may have stored, if the partition has no leader then (docs/developers/transactions.md).
 
 A client cannot see whether an exception allows another error of those kinds. These are checked in
 the operations that no fault came near, of producers that have never had an error or a slow
@@ -18,8 +18,8 @@ from nemesis.fault import Fault
 OPERATION = re.compile(r":process (\d+),? :type :(\w+),? :f :(?:send|poll|txn)\b.* :time (\d+)")
 ERROR = re.compile(r':error (\[:[\w-]+|"[^":]*(?:: [\w.]+)?)')
 FATAL = re.compile(r":fatal \[:(out-of-order-sequence-number|invalid-txn-state) ")
-UNANSWERED = re.compile(r':fatal \[:out-of-order\S+ "librdkafka (\d+)\.(\d+).*'
-                        r" last (partition )?error _(TRANSPORT|TIMED_OUT) ")
+DIES_OF_GAP = re.compile(r':fatal \[:out-of-order\S+ "librdkafka (\d+)\.(\d+)')
+POSSIBLY_STORED = "timed out, and possibly stored"
 SURVIVES_GAPS = (2, 3)  # from this version of librdkafka on
 ON_PURPOSE = "given up on purpose"
 SENT_KEY = re.compile(r"\[:send (\d+) ")
@@ -41,8 +41,9 @@ def is_forbidden(error: str, flags: list[str], had_faults: bool) -> bool:
 
 
 def is_own_gap(line: str, gaps: set[str]) -> bool:
-    """gaps: the keys whose last record of this producer has timed out under a fault."""
-    found = UNANSWERED.search(line)
+    """gaps: the keys to which this producer has written nothing since a record that was possibly
+    stored has timed out under a fault."""
+    found = DIES_OF_GAP.search(line)
     return found is not None and (int(found[1]), int(found[2])) < SURVIVES_GAPS and \
         not gaps.isdisjoint(SENT_KEY.findall(line))
 
@@ -73,7 +74,7 @@ def find(lines: Iterable[str], faults: list[Fault], flags: list[str], forgetful_
         checked += is_calm or is_remembered
         own_gaps = gaps[int(process)]
         if error and error[1] == "[:msg-timed-out":
-            own_gaps.update(SENT_KEY.findall(line) if met_fault else ())
+            own_gaps.update(SENT_KEY.findall(line) if met_fault and POSSIBLY_STORED in line else ())
             if found[2] == "info" and ":fatal" not in line:
                 gaps[int(process) + threads] = own_gaps
         elif found[2] == "ok":

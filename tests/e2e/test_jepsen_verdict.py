@@ -287,7 +287,7 @@ def no_fault_excuses_a_fatal_sequence_or_state_until_something_may_be_forgotten(
 
 @case
 def a_gap_is_excused_only_behind_an_unanswered_record_that_has_timed_out() -> None:
-    timed_out = (1, 0, "info", ':error [:msg-timed-out ""]')
+    timed_out = (1, 0, "info", f':error [:msg-timed-out "{refusals.POSSIBLY_STORED}"]')
 
     def is_found(*before: tuple[int, int, str, str], last_error: str = "_TRANSPORT",
                  version: str = "2.2.0", fault_from_s: int = 1) -> bool:
@@ -302,7 +302,8 @@ def a_gap_is_excused_only_behind_an_unanswered_record_that_has_timed_out() -> No
     assert not is_found(timed_out) and not is_found(timed_out, (6, 1, "ok", ""))
     assert is_found(timed_out, (6, 0, "ok", ""))
     assert is_found((1, 1, *timed_out[2:])) and is_found((2, *timed_out[1:]))
-    assert is_found(timed_out, last_error="NOT_ENOUGH_REPLICAS")
+    assert not is_found(timed_out, last_error="NOT_ENOUGH_REPLICAS")  # of a later attempt
+    assert is_found((1, 0, "info", ':error [:msg-timed-out "Local: Message timed out"]'))
     assert is_found(timed_out, version="2.3.0") and is_found(timed_out, version="2.10.1")
     assert is_found(timed_out, fault_from_s=3)
 
