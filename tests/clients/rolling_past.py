@@ -225,7 +225,7 @@ def copy_to_new_broker(site: PastSite) -> None:
     path = f"/etc/craft/broker-{NEW}.properties"
     machine.shell(f"""cp -p /etc/craft/broker-3.properties {path}
         printf '%s\\n' node.id={NEW} log.dirs={data} replica.fetch.max.bytes=300 \\
-            listeners=PLAINTEXT://{machine.address}:9094 >> {path}
+            listeners=PLAINTEXT://{machine.address}:9094 craft.http.listener=:9414 >> {path}
         craft format --config {path} $(sed -n 's/^cluster.id=/--cluster-id=/p' \\
             /var/lib/kafka/meta.properties)""")
     machine.units["new"] = unit = Unit(machine, "new", ["craft-broker", "--config", path])
