@@ -140,7 +140,7 @@ MISTAKES = {
 }
 # Those that count as found only by this anomaly, a regular expression.
 ANOMALIES = {
-    "cluster_plants/95-second-batch-of-a-transaction-is-refused": "got out-of-order",
+    "cluster_plants/95-second-batch-of-a-transaction-is-refused": "got unknown-producer-id",
     "cluster_plants/180-follower-applies-its-own-retention": "removed-early",
     "cluster_plants/181-leader-trusts-its-clock": "removed-early|not-retained",
     "cluster_plants/1700-late-marker-counts": "G1a|not-retained",
