@@ -400,6 +400,23 @@ START_TEST(a_round_that_breaks_off_is_synced)
 }
 END_TEST
 
+/* A failover is when it is needed most. A round that broke off shows nothing about the disk. */
+START_TEST(the_bound_outlasts_the_leader)
+{
+    enum { SYNC_MS = 500, BACKLOG = 3000, BOUND = 260 };
+    fall_behind(BACKLOG);
+    set_syncs("3", SYNC_MS);
+    HOUSE_UNTIL(&w, 60, unsynced_at(3) > BOUND * 3 / 4);
+    house_node_crash(broker(1), SIM_CRASH_KILL);
+    HOUSE_UNTIL(&w, 30, unsynced_at(3) == 0);
+    int64_t synced = partition_at(3)->log_end_offset;
+    HOUSE_UNTIL(&w, 30, partition_at(3)->log_end_offset > synced);
+    ck_assert_int_gt(partition_at(3)->log_end_offset - synced, BOUND * 3 / 4);
+    ck_assert_int_lt(partition_at(3)->log_end_offset - synced, BOUND * 5 / 4);
+    end();
+}
+END_TEST
+
 /* That is 100 kB for each ms of a sync. */
 START_TEST(a_quick_disk_gets_little_ahead_of_its_syncs)
 {
@@ -554,6 +571,7 @@ int main(void)
     tcase_add_test(tc, a_disk_that_lacks_bandwidth_gets_about_what_it_syncs_within_a_session);
     tcase_add_test(tc, a_round_of_fetches_takes_one_sync);
     tcase_add_loop_test(tc, a_round_that_breaks_off_is_synced, 0, 2);
+    tcase_add_test(tc, the_bound_outlasts_the_leader);
     tcase_add_test(tc, a_quick_disk_gets_little_ahead_of_its_syncs);
     tcase_add_loop_test(tc, one_disk_with_shorter_syncs_is_named_and_stays, 0, 6);
     tcase_add_loop_test(tc, disks_that_are_alike_or_briefly_slow_or_idle_are_no_finding, 0, 6);
