@@ -40,6 +40,7 @@ struct dir_task {
     /* Called right before it starts; may be NULL. False: the task is over, and may be freed. */
     bool (*begin)(void *arg);
     uint64_t unsynced_bytes; /* for disk_op_allow_for(); `begin` may set it */
+    bool is_catch_up;        /* likewise */
     enum dir_task_class cls; /* set by the scheduler */
     /* Private. */
     struct list node;
