@@ -94,7 +94,9 @@ class KafkaPython(Confluent):
     def unless_dropped(self, call: Callable[..., None], *arguments: Any) -> None:
         """The remedy of clients.md, only for that fault."""
         result = ThreadPoolExecutor(1).submit(call, *arguments)
-        while not wait([result], 5).done:
+        is_done = False
+        while not is_done:
+            is_done = bool(wait([result], 5).done)
             if self.producer._sender in Drops.threads:
                 raise TimeoutError("the library has dropped a request")
         result.result()

@@ -55,7 +55,9 @@ START_TEST(other_libraries_retry_and_have_no_habit_of_librdkafka)
     for (size_t i = 0; i < ARRAY_LEN(found); i++) {
         ck_assert(found[i] & HABIT_RETRIES_TXN_REQUESTS);
         ck_assert(!(found[i] & (HABIT_RAISES_EPOCH | HABIT_FINISHES_COMMITS)));
+        ck_assert_int_eq(client_origin(found[i], 1).keeps_sequences, i == 3);
     }
+    ck_assert(!(habits("kafka-python", "2.2.15", "") & HABIT_KEEPS_SEQUENCES));
 }
 END_TEST
 

@@ -190,6 +190,23 @@ START_TEST(kafkajs_uses_a_sequence_again_at_once)
 }
 END_TEST
 
+/* It has not sent the request that aborts its transaction and raises its epoch. */
+START_TEST(kafka_python_cannot_begin_again_in_its_old_epoch)
+{
+    struct world w = world_of(true, false);
+    w.origin.keeps_sequences = true;
+    EXPECT(w, 0, 0, ERR_NONE);
+    EXPECT(w, 1, 1, ERR_NONE);
+    end(&w);
+    for (int copy = 0; copy < 2; copy++) {
+        EXPECT(w, 0, 0, GAP);
+        w.origin.connection = w.leader.next_connection++;
+    }
+    EXPECT(w, 2, 2, ERR_NONE);
+    producers_fini(&w.ps);
+}
+END_TEST
+
 START_TEST(a_transaction_does_not_begin_behind_a_pending_batch)
 {
     struct world w = world_of(true, true);
@@ -280,7 +297,7 @@ UNIT_MAIN("producer admit", a_batch_on_a_connection_that_was_left_is_refused,
           only_known_timestamps_of_librdkafka_show_a_false_retry,
           a_true_retry_passes_after_a_snapshot_was_loaded,
           other_clients_use_a_sequence_again_on_a_new_connection,
-          kafkajs_uses_a_sequence_again_at_once,
+          kafkajs_uses_a_sequence_again_at_once, kafka_python_cannot_begin_again_in_its_old_epoch,
           a_transaction_does_not_begin_behind_a_pending_batch,
           a_client_that_rebuilds_is_not_refused_for_what_another_leader_has_stored,
           an_unknown_producer_sends_a_later_sequence_twice,
