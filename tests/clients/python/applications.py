@@ -81,24 +81,25 @@ class Confluent:
 
 
 class Drops(logging.Handler):
-    """The threads in which kafka-python has dropped a request of a transaction."""
+    """The threads in which kafka-python has dropped a request of a transaction, or may do so."""
 
     threads: list[threading.Thread] = []
 
     def emit(self, record: logging.LogRecord) -> None:
-        if "find a node to send a transactional request" in record.msg:
+        if "find a node to send a transactional request" in record.msg or \
+                "Bumping producer epoch" in record.msg:
             self.threads.append(threading.current_thread())
 
 
 class KafkaPython(Confluent):
     def unless_dropped(self, call: Callable[..., None], *arguments: Any) -> None:
-        """The remedy of clients.md, only for that fault."""
+        """The remedies of clients.md, only for those faults."""
         result = ThreadPoolExecutor(1).submit(call, *arguments)
         is_done = False
         while not is_done:
             is_done = bool(wait([result], 5).done)
             if self.producer._sender in Drops.threads:
-                raise TimeoutError("the library has dropped a request")
+                raise TimeoutError("the library may have dropped a request")
         result.result()
 
     def open_producer(self, transactional_id: str | None) -> None:
@@ -322,7 +323,7 @@ APPLICATIONS: dict[str, Callable[[Confluent, str], None]] = {
     "txn-a": partial(transactions, f"{NAME}-a", pair, 3),
     "txn-b": partial(transactions, f"{NAME}-b", pair, 3),
     "bursts": partial(transactions, f"{NAME}-c", burst, 4), "idle": idle, "copier": copier}
-logging.getLogger("kafka.producer.sender").addHandler(Drops())
+logging.getLogger("kafka.producer").addHandler(Drops())
 for each in APPLICATIONS.items():
     if WHICH == "all" or each[0].startswith("member"):
         threading.Thread(target=for_ever, args=each).start()
