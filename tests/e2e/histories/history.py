@@ -1,6 +1,7 @@
 """Runs one history and checks its responses."""
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from random import Random
 from typing import Any
 
@@ -15,6 +16,7 @@ ERROR_CODE_MAX = 200
 MAY_WAIT = {"JoinGroup", "SyncGroup"}  # for the requests of other clients
 # A topic that gets an error in any entry of the response counts as refused.
 BY_TOPIC = {"CreateTopics", "DeleteTopics", "CreatePartitions"}
+OF_A_PRODUCER = {"AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn", "Produce"}
 
 
 def errors_of(part: Fields) -> list[int]:
@@ -68,6 +70,7 @@ class History:
                         for _ in range(self.random.randint(2, 4))]
         self.connections: dict[Client, wire.Connection] = {}
         self.pending: dict[Client, list[tuple[str, int, int, Fields]]] = {}
+        self.producers: dict[wire.Connection, set[int]] = {}  # in the order of the connections
         self.trace: list[tuple[Any, ...]] = []
 
     def note(self, client: Client, *what: Any) -> None:
@@ -78,18 +81,36 @@ class History:
         self.coverage.sent += 1
         if client not in self.connections:
             self.connections[client] = self.connect()
-        number = self.connections[client].send(api, version, **request)
-        self.pending.setdefault(client, []).append((api, version, number, request))
+        producers = self.producers.setdefault(self.connections[client], set())
+        if api in OF_A_PRODUCER and client.producer_id >= 0:
+            producers.add(client.producer_id)
+        with self.unless_left(client):
+            number = self.connections[client].send(api, version, **request)
+            self.pending.setdefault(client, []).append((api, version, number, request))
+
+    @contextmanager
+    def unless_left(self, client: Client) -> Iterator[None]:
+        """A node takes a producer's request for a delayed one if that producer has used a newer
+        connection, and closes the old one (proto/kafka/sender.h)."""
+        try:
+            yield
+        except ConnectionError:
+            own, *newer = list(self.producers.values())[
+                list(self.producers).index(self.connections[client]):]
+            if not any(own & each for each in newer):
+                raise
+            self.disconnect(client)
 
     def receive(self, client: Client) -> Fields:
         """All that the client waits for; returns the last response."""
         response: Fields = {}
-        for api, version, number, request in self.pending.pop(client, []):
-            response = self.connections[client].answer(api, version, number)
-            self.note(client, "gets", api, response)
-            check_response(api, response)
-            self.coverage.accepted += not is_refused(response)
-            client.learn(api, request, response)
+        with self.unless_left(client):
+            for api, version, number, request in self.pending.pop(client, []):
+                response = self.connections[client].answer(api, version, number)
+                self.note(client, "gets", api, response)
+                check_response(api, response)
+                self.coverage.accepted += not is_refused(response)
+                client.learn(api, request, response)
         return response
 
     def receive_all(self) -> None:
@@ -99,7 +120,8 @@ class History:
     def disconnect(self, client: Client) -> None:
         self.note(client, "disconnects")
         self.pending.pop(client, None)
-        self.connections.pop(client).socket.close()
+        if connection := self.connections.pop(client, None):
+            connection.socket.close()
 
     def administer(self, observer: wire.Connection, client: Client, api: str, version: int) -> None:
         self.receive_all()
