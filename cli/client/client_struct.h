@@ -78,7 +78,4 @@ void client_probe_suspect(struct peer *peer);
 /* Puts a server first that reaches the active controller, if one shows that within `limit_ms`. */
 void client_choose_forwarder(struct client *client, int64_t limit_ms);
 
-/* secure.c: one of the servers, as HOST:PORT or, as Java's clients allow, PLAINTEXT://HOST:PORT. */
-bool client_server_parse(struct arena *arena, struct slice item, struct metadata_address *out);
-
 #endif
