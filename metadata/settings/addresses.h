@@ -47,10 +47,10 @@ struct metadata_listener {
 };
 
 /* Reads `listeners` and `advertised.listeners` (which defaults to the former), with the protocol of
- * each. Those of this version: PLAINTEXT and SSL. A listener on every address must advertise a
- * host.
+ * each. A listener on every address must advertise a host.
  * `*count` ≥ 1 on success.
- * Errors: ERR_CONFIG with a sentence in `why`. */
+ * Errors: ERR_CONFIG with a sentence in `why`. The list is then empty, unless only the advertised
+ * addresses are at fault. */
 enum err MUST_USE metadata_listeners_read(const struct settings *settings, struct arena *arena,
                                           struct metadata_listener **out, int *count,
                                           struct buf *why);
