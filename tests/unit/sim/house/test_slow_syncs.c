@@ -268,17 +268,26 @@ END_TEST
 /* One record fills a fetch, so 15 a second stand for 15 MB/s with the default fetch size. */
 enum { FETCH_BYTES = 4096, RECORDS_PER_S = 15 };
 
+/* Of the topic "t". */
+static struct broker_server_partition replica_at(int32_t id)
+{
+    struct broker_server_partition p;
+    for (size_t at = 0; broker_server_partition_next(broker(id)->broker, &at, &p);) {
+        if (strcmp(p.topic, "t") == 0) {
+            return p;
+        }
+    }
+    return (struct broker_server_partition){0};
+}
+
 static struct store_log *log_at(int32_t id)
 {
-    size_t at = 0;
-    struct broker_server_partition p;
-    ck_assert(broker_server_partition_next(broker(id)->broker, &at, &p));
-    return p.log;
+    return replica_at(id).log;
 }
 
 static int64_t unsynced_at(int32_t id)
 {
-    return store_log_end_offset(log_at(id)) - partition_at(id)->log_end_offset;
+    return store_log_end_offset(log_at(id)) - replica_at(id).state->log_end_offset;
 }
 
 static void use_small_fetches(void)
@@ -329,9 +338,8 @@ START_TEST(writes_resume_within_10_s_however_long_the_disk_has_been_slow)
 END_TEST
 
 /* Broker 3 starts with a backlog of so many records. */
-static void fall_behind(int records)
+static void miss(int records)
 {
-    start_with_small_fetches();
     house_node_crash(broker(3), SIM_CRASH_KILL);
     HOUSE_UNTIL(&w, 30, !is_in_sync(3));
     start_writing(true);
@@ -339,7 +347,13 @@ static void fall_behind(int records)
     is_writing = false;
     sim_host_boot(broker(3)->host);
     house_node_start(broker(3), true);
-    HOUSE_UNTIL(&w, 30, partition_at(3) != NULL && log_at(3) != NULL);
+    HOUSE_UNTIL(&w, 30, log_at(3) != NULL);
+}
+
+static void fall_behind(int records)
+{
+    start_with_small_fetches();
+    miss(records);
 }
 
 /* Only a disk's latency is worth hiding. One that lacks bandwidth would get ever longer syncs. */
@@ -356,6 +370,33 @@ START_TEST(a_disk_that_lacks_bandwidth_gets_about_what_it_syncs_within_a_session
     }
     ck_assert_int_gt(most, 1);
     ck_assert_int_le(most, 9000 / RECORD_MS + 2); /* a response may cross the bound */
+    end();
+}
+END_TEST
+
+/* The writes to "u" wait for the same disk. Halfway it becomes slow, and fetching ahead pays: with
+ * a sync for each response, the rest would take a minute. */
+START_TEST(a_healthy_disk_at_its_bandwidth_gets_one_response_for_each_sync)
+{
+    enum { BACKLOG = 240, RESPONSE = 2 };
+    static const int64_t kb_per_s[] = {25000, 60000};
+    int64_t sync_ms = RESPONSE * LARGE_RECORD_BYTES / kb_per_s[_i];
+    start();
+    create_topic("u");
+    set_config(METADATA_CONFIG_TOPIC, "u", "flush.messages", "1");
+    record_bytes = LARGE_RECORD_BYTES;
+    miss(BACKLOG);
+    written_topic = "u";
+    record_bytes = 100;
+    start_writing(true);
+    while (store_log_end_offset(log_at(3)) < BACKLOG / 2) {
+        ck_assert_int_le(unsynced_at(3), RESPONSE);
+        set_syncs("3", store_log_end_offset(log_at(3)) > BACKLOG / 10 ? sync_ms : 1);
+        ck_assert(sim_net_step(w.net));
+    }
+    set_syncs("3", 1000);
+    HOUSE_UNTIL(&w, 15, replica_at(3).state->log_end_offset >= BACKLOG);
+    is_writing = false;
     end();
 }
 END_TEST
@@ -569,6 +610,7 @@ int main(void)
     tcase_add_test(tc, offset_commits_alone_replace_it_and_become_quick);
     tcase_add_loop_test(tc, writes_resume_within_10_s_however_long_the_disk_has_been_slow, 0, 4);
     tcase_add_test(tc, a_disk_that_lacks_bandwidth_gets_about_what_it_syncs_within_a_session);
+    tcase_add_loop_test(tc, a_healthy_disk_at_its_bandwidth_gets_one_response_for_each_sync, 0, 2);
     tcase_add_test(tc, a_round_of_fetches_takes_one_sync);
     tcase_add_loop_test(tc, a_round_that_breaks_off_is_synced, 0, 2);
     tcase_add_test(tc, the_bound_outlasts_the_leader);
