@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from histories import stored
-from histories.history import Coverage, History
+from histories.history import Coverage, History, is_left
 from lib import BIN, DIR, Cluster, case, main, scope
 from wire import Connection
 
@@ -108,6 +108,14 @@ def only_an_internal_topic_that_was_missing_may_get_its_partitions() -> None:
     assert not is_found(state(0), state(2))
     assert is_found(state(2), state(3)) and is_found(state(2), state(0))
     assert is_found(state(0), state(2, replicas=3))
+
+
+@case
+def only_a_connection_that_its_producer_has_left_may_be_closed() -> None:
+    assert is_left([{1}, {2}, {1}], 0)
+    assert not is_left([{1}, {2}, {1}], 2)
+    assert not is_left([{1}, {2}, {1}], 1)
+    assert not is_left([set(), {1}], 0)
 
 
 main(own_clusters=True)

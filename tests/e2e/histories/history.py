@@ -42,6 +42,11 @@ def check_response(api: str, response: Fields) -> None:
         assert len(listed) == len(set(listed)), "Metadata lists a topic twice"
 
 
+def is_left(producers: list[set[int]], index: int) -> bool:
+    """Has a producer of that connection used a newer one? The oldest connection comes first."""
+    return any(producers[index] & newer for newer in producers[index + 1:])
+
+
 class Coverage:
     """The served versions, and how many requests were sent and accepted."""
 
@@ -95,9 +100,8 @@ class History:
         try:
             yield
         except ConnectionError:
-            own, *newer = list(self.producers.values())[
-                list(self.producers).index(self.connections[client]):]
-            if not any(own & each for each in newer):
+            index = list(self.producers).index(self.connections[client])
+            if not is_left(list(self.producers.values()), index):
                 raise
             self.disconnect(client)
 
