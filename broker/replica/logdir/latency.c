@@ -16,9 +16,14 @@ void disk_latency_note_sync(struct disk_latency *l, struct disk_sync sync, int64
                             bool is_slow)
 {
     ASSERT(sync.sync_ms >= 0 && median_ms >= 0);
-    bool is_explained = !is_slow && sync.ended_ms - sync.sync_ms < l->explained_until_ms;
-    int64_t unexplained_ms = sync.sync_ms - (is_explained ? l->explained_ms : 0);
-    int64_t least_ms = is_explained ? min_i64(unexplained_ms, l->unexplained_ms) : unexplained_ms;
-    l->unexplained_ms = unexplained_ms;
-    l->estimate_ms = min_i64(max_i64(l->estimate_ms, least_ms), median_ms);
+    int64_t began_ms = sync.ended_ms - sync.sync_ms;
+    bool is_explained = !is_slow && began_ms < l->explained_until_ms;
+    if (!is_explained || began_ms >= l->ended_ms) { /* one pause stretches all that overlap */
+        int64_t rest_ms = sync.sync_ms - (is_explained ? l->explained_ms : 0);
+        int64_t least_ms = is_explained ? min_i64(rest_ms, l->rest_ms) : rest_ms;
+        l->estimate_ms = max_i64(l->estimate_ms, least_ms);
+        l->rest_ms = rest_ms;
+        l->ended_ms = sync.ended_ms;
+    }
+    l->estimate_ms = min_i64(l->estimate_ms, median_ms);
 }

@@ -14,7 +14,8 @@ struct disk_latency {
     int64_t estimate_ms;
     int64_t explained_ms;
     int64_t explained_until_ms; /* of syncs that begin before then */
-    int64_t unexplained_ms;     /* of the last sync */
+    int64_t rest_ms;            /* the unexplained part of the last sync that counted */
+    int64_t ended_ms;           /* its end */
 };
 
 /* The bytes that now wait for a sync may need so long. */

@@ -33,6 +33,16 @@ START_TEST(neither_the_bytes_nor_one_pause_raise_it)
 }
 END_TEST
 
+START_TEST(syncs_that_one_pause_has_stretched_count_once)
+{
+    round_of(0, 2, 2, false);
+    round_of(500, 350, 350, false);
+    round_of(500, 3000, 350, false);
+    disk_latency_note_sync(&l, (struct disk_sync){.ended_ms = now_ms, .sync_ms = 2900}, 350, false);
+    ck_assert_int_eq(l.estimate_ms, 2);
+}
+END_TEST
+
 START_TEST(two_syncs_that_the_bytes_do_not_explain_raise_it_for_larger_rounds_too)
 {
     round_of(0, 2, 2, false);
@@ -51,6 +61,6 @@ START_TEST(a_slow_disk_regains_it_beside_many_partitions)
 END_TEST
 
 UNIT_MAIN("disk_latency", without_a_catch_up_it_follows_the_median,
-          neither_the_bytes_nor_one_pause_raise_it,
+          neither_the_bytes_nor_one_pause_raise_it, syncs_that_one_pause_has_stretched_count_once,
           two_syncs_that_the_bytes_do_not_explain_raise_it_for_larger_rounds_too,
           a_slow_disk_regains_it_beside_many_partitions)
