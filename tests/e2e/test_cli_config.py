@@ -48,8 +48,9 @@ def a_nodes_file_asks_for_no_tls_at_its_plain_port(cluster: Cluster) -> None:
     # A start script may supply the advertised addresses.
     for advertised in ("", "advertised.listeners=PLAINTEXT://$HOST:$PORT,SSL://$HOST:$TLS_PORT\n"):
         for plain, secured, status in ((port, 2, OK), (1, port, FAILED)):
-            file.write_text(f"process.roles=broker\nsecurity.inter.broker.protocol=SSL\n{advertised}"
-                            f"listeners=PLAINTEXT://0.0.0.0:{plain},SSL://0.0.0.0:{secured}\n")
+            file.write_text(f"process.roles=broker\nsecurity.inter.broker.protocol=SSL\n"
+                            f"listeners=PLAINTEXT://0.0.0.0:{plain},SSL://0.0.0.0:{secured}\n"
+                            + advertised)
             craft("group", "list", "-b", given, "--command-config", str(file),
                   *(["--timeout", "1"] if status == FAILED else []), status=status)
 

@@ -287,7 +287,9 @@ static struct store_log *log_at(int32_t id)
 
 static int64_t unsynced_at(int32_t id)
 {
-    return store_log_end_offset(log_at(id)) - replica_at(id).state->log_end_offset;
+    struct broker_server_partition p = replica_at(id);
+    ASSERT(p.state != NULL);
+    return store_log_end_offset(p.log) - p.state->log_end_offset;
 }
 
 static void use_small_fetches(void)
@@ -395,7 +397,7 @@ START_TEST(a_healthy_disk_at_its_bandwidth_gets_one_response_for_each_sync)
         ck_assert(sim_net_step(w.net));
     }
     set_syncs("3", 1000);
-    HOUSE_UNTIL(&w, 15, replica_at(3).state->log_end_offset >= BACKLOG);
+    HOUSE_UNTIL(&w, 15, store_log_end_offset(log_at(3)) >= BACKLOG);
     is_writing = false;
     end();
 }
