@@ -5,8 +5,8 @@
  * administrator may then reset or delete its offsets, it is read again before the next use.
  *
  * A session may outlive its member, and state epochs repeat when a group is deleted and created
- * again, so fencing is not enough. It is compared with the stored state when a session begins to
- * use it, before it writes without sessions, and every minute; and dropped if they differ.
+ * again, so fencing is not enough. It is compared with the stored state before it serves a new
+ * session, before it writes without sessions, and every minute; and dropped if they differ.
  *
  * The acknowledgements of one request for it succeed or fail together. Waiting fetches are served
  * in their order of arrival. An idle share partition takes 4 KiB of memory. */
@@ -40,6 +40,7 @@ struct queue_use {
 
     struct queue_partition *partition; /* NULL: none is attached */
     enum err dropped;                  /* why not, until a fetch has been told */
+    bool awaits_check;                 /* it is new, and the state has not been compared since */
     struct list in_uses;
     struct list in_waiting;
 };

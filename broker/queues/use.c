@@ -52,6 +52,7 @@ enum err queue_use_attach(struct broker_queues *queues, struct queue_use *use)
     struct queue_partition *p = queue_partition_find(queues, &use->key);
     p = p != NULL ? p : queue_partition_new(queues, &use->key, r);
     use->partition = p;
+    use->awaits_check = true;
     p->unchecked = true;
     list_remove(&use->in_waiting); /* of the one that is being dropped */
     list_add_tail(&p->uses, &use->in_uses);
@@ -69,10 +70,12 @@ static void on_cold_read(void *arg)
 }
 
 /* Completes the demand, and finds the offsets that it may take. False: there are none. */
-static bool plan_read(struct queue_partition *p, struct replica *r, struct share_demand *demand,
+static bool plan_read(struct queue_use *use, struct replica *r, struct share_demand *demand,
                       struct queue_headers_query *out)
 {
-    if (!queue_partition_serves(p)) {
+    struct queue_partition *p = use->partition;
+    use->awaits_check = use->awaits_check && p->unchecked;
+    if (!queue_partition_serves(p) || use->awaits_check) {
         return false;
     }
     queue_partition_configure(p);
@@ -90,12 +93,13 @@ static bool plan_read(struct queue_partition *p, struct replica *r, struct share
 }
 
 /* `*out` has the batches that the demand may take, or is NULL; the caller frees it. */
-static enum err read_headers(struct queue_partition *p, struct replica *r,
-                             struct share_demand *demand, struct queue_headers **out)
+static enum err read_headers(struct queue_use *use, struct replica *r, struct share_demand *demand,
+                             struct queue_headers **out)
 {
+    struct queue_partition *p = use->partition;
     struct queue_headers_query query;
     *out = NULL;
-    if (!plan_read(p, r, demand, &query)) {
+    if (!plan_read(use, r, demand, &query)) {
         return ERR_NONE;
     }
     query.verifies = true;
@@ -180,7 +184,7 @@ enum err queue_use_acquire(struct queue_use *use, struct share_demand demand,
     struct queue_headers *headers = NULL;
     TRY(queue_partition_leader(p, &r));
     demand.owner = use->owner;
-    enum err e = read_headers(p, r, &demand, &headers);
+    enum err e = read_headers(use, r, &demand, &headers);
     if (e == ERR_NONE && headers != NULL) {
         size_t ranges_at = out->acquired.ranges->len;
         describe(headers, batches);
@@ -226,7 +230,7 @@ int64_t queue_use_ready_bytes(struct queue_use *use, struct share_demand demand)
     struct replica *r = NULL;
     struct queue_headers_query query;
     if (queue_partition_leader(use->partition, &r) != ERR_NONE ||
-        !plan_read(use->partition, r, &demand, &query)) {
+        !plan_read(use, r, &demand, &query)) {
         return 0;
     }
     int64_t from = query.piece.offset;

@@ -448,6 +448,31 @@ START_TEST(an_idle_session_notices_a_reset_within_a_minute)
 }
 END_TEST
 
+/* The first session lingers. Without a reset, it keeps its lock and the second is served. */
+START_TEST(a_new_session_gets_no_record_at_the_position_before_a_reset)
+{
+    bool is_reset = _i == 1;
+    struct wire_share_fetch_request request = {
+        .member_id = slice_str("new"), .max_records = 1, .max_wait_ms = 60000};
+    start(1, 0);
+    produce(1);
+    assert_acquired(fetch(1, 60000), 0, 0, 1);
+    produce(1);
+    if (is_reset) {
+        recreate(2);
+        produce(1);
+    }
+    t.epoch = 0;
+    send_fetch(0, request, NULL);
+    if (is_reset) {
+        ck_assert_int_eq(fetched(0)->error_code, ERR_NOT_LEADER_OR_FOLLOWER);
+        send_fetch(0, request, NULL);
+    }
+    assert_acquired(fetched(0), 1 + is_reset, 1 + is_reset, 1);
+    end();
+}
+END_TEST
+
 START_TEST(an_acknowledgement_that_is_not_stored_is_not_confirmed)
 {
     start(1, 0);
@@ -575,6 +600,7 @@ int main(void)
     tcase_add_test(tc, retention_deletes_no_share_state_but_its_coordinator_does);
     tcase_add_test(tc, waiting_fetches_are_served_in_order);
     tcase_add_test(tc, an_idle_session_notices_a_reset_within_a_minute);
+    tcase_add_loop_test(tc, a_new_session_gets_no_record_at_the_position_before_a_reset, 0, 2);
     tcase_add_test(tc, an_acknowledgement_that_is_not_stored_is_not_confirmed);
     tcase_add_test(tc, the_next_request_ends_a_waiting_fetch);
     tcase_add_test(tc, an_idle_share_partition_is_small);
