@@ -98,8 +98,8 @@ def a_loss_on_all_replicas_is_reported_and_a_mere_kill_is_not() -> None:
     cluster.start()
     nodes = "broker-1", "broker-2", "broker-3"
     holes = {"all": nodes, "two": nodes[:2], "none": ()}
-    for topic in holes:
-        create_topic(cluster, topic, min_insync_replicas=2)
+    for topic in holes:  # unsynced, or the journal would tell that a synced file is damaged
+        create_topic(cluster, topic, min_insync_replicas=2, flush_messages=2**63 - 1)
         produce(cluster, topic, OLD)
     for node in nodes:
         checkpoint = Path(cluster.dir, node, "replication-offset-checkpoint")

@@ -68,7 +68,8 @@ class Watched(Cluster):
             Path(self.disk, name).write_bytes(bytes(preload.SIZE))
             self.wrapper = ["env", f"LD_PRELOAD={os.path.realpath(BIN)}/../jepsen/faults.so",
                             f"JEPSEN_FAULTS={self.disk}/{name}",
-                            "ASAN_OPTIONS=verify_asan_link_order=0"]
+                            # The default of 256 MB would pass for growth of the node's memory.
+                            "ASAN_OPTIONS=verify_asan_link_order=0:quarantine_size_mb=8"]
             self.start(name)
         self.wrapper = ()
         self.wait_until_whole()
